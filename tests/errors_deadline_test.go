@@ -257,3 +257,15 @@ func TestASetReportsTheNameThatHasUsedUpItsTime(t *testing.T) {
 		})
 	}
 }
+
+func TestASetWithSkipHeldNeverRunsOutOfTimeWithAPossibleHolder(t *testing.T) {
+	for limit := oneWay; limit < shortLimit; limit += 2 * oneWay {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+			occupy("leftover", time.Minute, c.nodes[0])
+			c.nodes[1].Down()
+
+			_, err := c.client(t, nil).AcquireAll(t.Context(), []string{lockName}, time.Minute, redlock.SkipHeld(), redlock.WaitAtMost(limit))
+			requireClass(t, redlock.ErrNoQuorum, err)
+		})
+	}
+}

@@ -43,7 +43,15 @@ func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, po
 
 // Follow makes the loop continue a call whose latest failure is earlier, which may be nil. A call for
 // a set of locks runs several loops.
-func (l *Loop) Follow(earlier *Failure) { l.earlier = earlier }
+func (l *Loop) Follow(earlier *Failure) {
+	if earlier != nil && earlier.Class == Held && l.planner.Confirm {
+		// SkipHeld must not skip a job for a possible leftover, or for a name that the set has won since.
+		if earlier.Unconfirmed || earlier.Name != l.waiter.spec.Name {
+			return
+		}
+	}
+	l.earlier = earlier
+}
 
 // Next waits until the next attempt is due, and returns its key. It returns false if the
 // acquisition is over; see Result.
