@@ -444,6 +444,7 @@ func (p *part) acquire(policy retry.Policy) error {
 	won, done := make(chan context.CancelCauseFunc), make(chan struct{})
 	p.onDelay = func(abort context.CancelCauseFunc) {
 		p.retry.StopRetrying() // waiting for this name while the set has later names could deadlock
+		p.shareFailure()
 		won <- abort
 	}
 	go func() {
@@ -464,10 +465,15 @@ func (p *part) hold(policy retry.Policy) error {
 	if p.lock, p.err = p.runWith(policy); p.err == nil {
 		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
 	}
+	p.shareFailure()
+	return p.err
+}
+
+// shareFailure makes the name's latest failure, if there is one, that of the whole set.
+func (p *part) shareFailure() {
 	if f, _ := p.retry.Result(); f.Class != retry.Undecided && !p.dropped {
 		p.latest.Store(f)
 	}
-	return p.err
 }
 
 // awaitDelay waits for the end of the name's delay, if there is one.

@@ -16,16 +16,14 @@ func (l *Loop) conclude() *Failure {
 	switch {
 	case heldHere:
 		return l.inUse()
-	case current && (latest.Class == NoQuorum || latest.Class == Held && latest.Unconfirmed):
-		return latest // it already accounts for the nodes that have failed
+	case current && latest.accountsForOutage():
+		return latest
 	case outage != nil:
 		return outage
 	case latest == nil:
 		return nil
-	case latest.Class == NoQuorum:
-		return withoutHolder(*latest) // nothing has shown the end of that outage, or of the loss guard's delay
 	case !current:
-		return l.inUse() // that holder may be gone, so it is not named
+		return l.remainsOf(latest)
 	case latest.Class == Held:
 		return latest
 	default:
@@ -33,7 +31,34 @@ func (l *Loop) conclude() *Failure {
 	}
 }
 
-// cutShort gives a class to a split or undecided vote that the call had no time to repeat.
+// accountsForOutage reports whether f is itself an outage, or the result "possibly held". A conflict of
+// fencing tokens is neither, because a quorum has answered.
+func (f *Failure) accountsForOutage() bool {
+	return f.Class == NoQuorum && !f.FenceConflict || f.Class == Held && f.Unconfirmed
+}
+
+// remainsOf returns what is still true of a failure from before the call, or nil. The result names no
+// holder, because that holder may be gone.
+func (l *Loop) remainsOf(f *Failure) *Failure {
+	if f.Class != NoQuorum {
+		return l.inUse()
+	}
+
+	nodes, stillFailing := l.scheduler.nodes, 0
+	replies := slices.Clone(f.Replies)
+	for i := range replies {
+		replies[i].Found = token.Found{}
+		if replies[i].Vote.Failed() && !nodes.Members[i].IsUp() {
+			stillFailing++
+		}
+	}
+	if stillFailing <= nodes.Spare() && !f.Guarded { // the loss guard's delay lasts until the next failure
+		return nil
+	}
+	return &Failure{Class: NoQuorum, Name: f.Name, Replies: replies, Guarded: f.Guarded}
+}
+
+// cutShort gives a class to an inconclusive vote that the call had no time to repeat.
 func (l *Loop) cutShort(f Failure) *Failure {
 	switch {
 	case f.Unconfirmed && l.planner.Confirm:
@@ -65,16 +90,6 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 	default:
 		return heldHere, shared, !stale || shared.watched
 	}
-}
-
-// withoutHolder returns a copy of f that names no owner.
-func withoutHolder(f Failure) *Failure {
-	f.Holder, f.Unconfirmed = token.Found{}, false
-	f.Replies = slices.Clone(f.Replies)
-	for i := range f.Replies {
-		f.Replies[i].Found = token.Found{}
-	}
-	return &f
 }
 
 // inUse returns the failure for a lock whose current holder no node has shown.

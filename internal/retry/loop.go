@@ -61,6 +61,7 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 	}
 	for !l.interrupted && !l.step.stop {
 		if l.advance() {
+			l.keepReason()
 			return l.key, true
 		}
 	}
@@ -69,6 +70,17 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 	}
 	l.leave()
 	return nil, false
+}
+
+// keepReason records why the caller has had to wait in line. A set reports that reason if this wait
+// has left it no time for its other names.
+func (l *Loop) keepReason() {
+	if entry := l.place.entry; entry == nil || !entry.Contended() {
+		return
+	}
+	if _, latest, current := l.evidence(); current {
+		l.last = latest
+	}
 }
 
 // advance performs the next wait of the loop, and reports whether l.key is ready for its attempt.
@@ -92,13 +104,8 @@ func (l *Loop) Place() Place { return l.place }
 func (l *Loop) Acquired(elapsed time.Duration) {
 	l.FreeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
-	if entry := l.place.entry; entry != nil {
-		if entry.Contended() {
-			if _, latest, current := l.evidence(); current {
-				l.last = latest // the reason to report if this wait has used up the time of a set
-			}
-		}
-		entry.Hold(l.key.Granted())
+	if l.place.entry != nil {
+		l.place.entry.Hold(l.key.Granted())
 	}
 }
 
@@ -149,7 +156,7 @@ func (l *Loop) inspect(ctx context.Context, skip nodeset.Mask) (nodeset.Complete
 	return replies, err == nil
 }
 
-// Result returns why Next returned false or, after Acquired, why the caller had to wait. The failure
+// Result returns why Next returned false or, until then, why the caller has had to wait. The failure
 // is Undecided if no reason is known.
 func (l *Loop) Result() (f *Failure, interrupted bool) {
 	if l.last == nil {
