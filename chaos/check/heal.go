@@ -53,8 +53,8 @@ func (x *index) heals() (wrong Findings) {
 	return wrong
 }
 
-// earliestExtension returns the earliest time at which the extension that led to a repair can have
-// begun. missing is the node's latest report that it lacks the key, or nil.
+// earliestExtension returns a lower bound for the start of the extension that caused a repair.
+// missing is the node's latest report that it lacks the key, or nil.
 //
 // A request waits for the token's previous request to that node, and each of them may wait for an
 // earlier batch. On a link that loses messages, each of these three waits can last a timeout. They

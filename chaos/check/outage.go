@@ -19,7 +19,7 @@ import (
 // Not every healthy node can help a call:
 //   - With the restart guard, a node must be old enough to count for an acquisition or an extension.
 //   - An attempt that the loss guard delays, or whose validity runs out, depends on its own voters.
-//   - An extension needs nodes that have the key.
+//   - An extension needs nodes that have the key, also while a set waits for its other locks.
 //   - A node without the key cannot confirm a release while a SET to that node is unanswered.
 //
 // The use of a ticket, RaiseFence and a call that could not confirm a holder are checked only if all
@@ -98,13 +98,17 @@ func (o outageCheck) ifAll(nodes []int) []int {
 // acquiring returns the nodes on which the call c, which ended with e, could rely.
 func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	called := history.Span{From: c.From, To: e.At}
-	if e.Text == interrupt.Delayed && o.LossWindow > 0 && o.hadQuorum(c, c.From-o.inFlight(), o.keys()) {
+	mayHaveBeenDelayed := o.wasInterrupted(c) && o.LossWindow > 0 && o.hadQuorum(c, c.From-o.inFlight(), o.keys())
+	if mayHaveBeenDelayed && e.Text == interrupt.Delayed {
 		return nil // a quorum is not enough for the loss guard; see QuorumError.Need
 	}
 
 	nodes := o.oldEnough(o.healthy(e.Client, called), called, o.MinUptime)
 	if len(nodes) == o.Nodes || c.Ticket != "" || e.Holder != "" {
 		return o.ifAll(nodes)
+	}
+	if mayHaveBeenDelayed || o.lapsed(c) {
+		return nil // a delay or a set's lock ends if one of its voters fails, and there was a faulty node
 	}
 
 	last := o.lastAttempt(c.Client, c.Name, called)
@@ -121,6 +125,13 @@ func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	default:
 		return nodes
 	}
+}
+
+// lapsed reports whether c is a call for a set, and lost its lock before the set was complete.
+func (o outageCheck) lapsed(c *history.Call) bool {
+	return c.Set != 0 && slices.ContainsFunc(o.Events, func(e history.Event) bool {
+		return e.Kind == history.Lapsed && e.Set == c.Set && e.Name == c.Name
+	})
 }
 
 // An attempt is the use of one token by an acquire call.

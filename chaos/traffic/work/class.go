@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
@@ -74,11 +75,13 @@ func interruptOf(err error, health []redlock.NodeHealth) string {
 }
 
 // hasQuorum reports whether a quorum of the nodes may be able to vote. A faulty node counts, because
-// Health does not say which commands it rejects.
+// Health does not say which commands it rejects. So does a node that has failed in this instant,
+// because the call chose its error before it sent the rollback that revealed the failure.
 func hasQuorum(health []redlock.NodeHealth) bool {
 	voters := 0
 	for i := range health {
-		if state := health[i].State; state == redlock.NodeUp || state == redlock.NodeFaulty {
+		n := &health[i]
+		if n.State == redlock.NodeUp || n.State == redlock.NodeFaulty || time.Since(n.Since) <= 0 {
 			voters++
 		}
 	}
