@@ -7,11 +7,8 @@ import (
 )
 
 // deadlines gives one client so many workers that calls keep arriving while earlier calls wait. Most
-// holds and every outage outlast a call. Every third seed uses a single node.
+// holds and every outage outlast a call.
 func deadlines(seed uint64, nodes int) Plan {
-	if seed%3 == 0 {
-		nodes = 1
-	}
 	p := base("deadlines", nodes)
 	p.About = "a steady stream of callers with deadlines waits for a busy lock, and a majority of nodes hangs or is killed"
 	p.Expect = "a call that runs out of time says whether the lock is held or there is an outage"

@@ -17,7 +17,7 @@ func TestEveryPlanIsValidForEveryClusterSize(t *testing.T) {
 				require.Equal(t, m.Name, p.Name)
 				require.NotEmpty(t, p.About)
 				require.NotEmpty(t, p.Expect)
-				if m.Name != "even" && m.Name != "deadlines" {
+				if m.Name != "even" {
 					require.Equal(t, nodes, p.Nodes)
 				}
 				require.Equal(t, p, m.Make(seed, nodes), "the same seed")

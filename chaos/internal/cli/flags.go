@@ -76,7 +76,7 @@ func parse(args []string, c console) (*flags, error) {
 	}
 	var faults, binaries, images, urls string
 	set.StringVar(&b.name, "backend", "embedded", backendHelp)
-	set.IntVar(&f.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName+";\nfrom 1 to 9 with -scenario")
+	set.IntVar(&f.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName+" or deadlines;\nfrom 1 to 9 with -scenario")
 	set.IntVar(&f.clients, "clients", 4, "number of clients in the default run; if given, it overrides a scenario's")
 	set.Var(duration.Flag(&f.duration), "duration", "the `time` for which the default run injects faults; recovery takes a few seconds more;\nif given, it overrides a scenario's duration")
 	set.Var(duration.Flag(&f.round), "round", "`length` of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
@@ -197,8 +197,8 @@ func (f *flags) validate() error {
 func (f *flags) validateForPlans() error {
 	modes, ofDefault := f.givenAmong("plan", "matrix", "list", "replay"), f.givenAmong("faults", "duration", "round", "clients")
 	switch {
-	case f.nodes != 3 && f.nodes != 5 && f.nodes != 7 && (f.nodes != 1 || f.plan != plan.RestartsName):
-		return fmt.Errorf("-nodes %d, want 3, 5 or 7, or 1 with -plan %s", f.nodes, plan.RestartsName)
+	case f.nodes != 3 && f.nodes != 5 && f.nodes != 7 && (f.nodes != 1 || f.plan != plan.RestartsName && f.plan != "deadlines"):
+		return fmt.Errorf("-nodes %d, want 3, 5 or 7, or 1 with -plan %s or deadlines", f.nodes, plan.RestartsName)
 	case f.given["jobs"]:
 		return fmt.Errorf("-jobs is for -plan %s", quietPlan)
 	case len(modes) > 1:

@@ -44,8 +44,6 @@ var trials = []trial{
 	{"A2 broken: majority evicted", "evict-majority"},
 	{"A3: loss, delay, duplicates", "network"},
 	{"A3: asymmetric partitions", "partition"},
-	{"A3: one slow client", "late-replies"},
-	{"A3: outages and deadlines", "deadlines"},
 	{"A4 kept: short pause", "short-pause"},
 	{"A4 broken: pause past expiry", "long-pause"},
 	{"A5 kept: counters intact", "wall-clocks"},

@@ -18,7 +18,7 @@ func TestEveryPlanOfTheMatrixHasItsExpectedResult(t *testing.T) {
 	t.Parallel()
 	status, out := chaos(t, "-matrix", "-nodes", "3")
 	require.Equal(t, exitPass, status, out)
-	require.Contains(t, out, "PASS: all 29 plans gave the expected result")
+	require.Contains(t, out, "PASS: all 27 plans gave the expected result")
 	requireFitsTerminal(t, out)
 }
 

@@ -119,12 +119,8 @@ func (c *cell) effectOn(command string) effect {
 // deletesArrive reports whether the targets execute a delete while the fault is active.
 func (c *cell) deletesArrive() bool {
 	switch c.fault.Kind {
-	case proxy.Latency, proxy.LateDeliver, proxy.EOFAfterApply:
+	case proxy.Latency, proxy.LateDeliver, proxy.EOFAfterApply, proxy.DropReply:
 		return true // the request is only late, or only its reply is affected
-	case proxy.DropReply:
-		// The first rollback uses the open connection. After continued silence, the client loses a
-		// connection with each command. As the manual says, it can then block a lock for one TTL.
-		return c.variant.name != "deadline"
 	default: // any other harmful fault loses, rejects or throttles the delete, or the handshake before it
 		return c.effectOn("EVALSHA") == harmless
 	}
