@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/bridge"
+	"github.com/quorumlock/redlock/internal/park"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -35,7 +35,7 @@ type reply struct {
 func give(replies []reply) {
 	for _, r := range replies {
 		if r.park {
-			bridge.Park(r.request, r.answer)
+			park.WithReply(r.request, r.answer)
 		} else {
 			r.request.Answer(r.answer)
 		}

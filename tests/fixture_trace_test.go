@@ -73,17 +73,14 @@ func (c *traceLog) failedExtensions() (count int) {
 type orphanLog struct {
 	mu     sync.Mutex
 	states map[redlock.OrphanState]int
-	last   map[string]redlock.OrphanState // the latest state of each key
 }
 
 func (o *orphanLog) trace() *redlock.Trace {
 	o.states = make(map[redlock.OrphanState]int)
-	o.last = make(map[string]redlock.OrphanState)
 	return &redlock.Trace{Orphan: func(i redlock.OrphanInfo) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.states[i.State]++
-		o.last[i.Key] = i.State
 	}}
 }
 
@@ -91,12 +88,6 @@ func (o *orphanLog) count(s redlock.OrphanState) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.states[s]
-}
-
-func (o *orphanLog) state(key string) redlock.OrphanState {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.last[key]
 }
 
 // withOneNodeLeft returns a client of three nodes, of which two are down.

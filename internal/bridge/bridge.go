@@ -1,6 +1,5 @@
 // Package bridge gives other packages of this module the operations of the client that are not
-// part of its public API. Apart from [Park], they are the methods of type bridged in package
-// redlock.
+// part of its public API. They are the methods of type bridged in package redlock.
 package bridge
 
 import "fmt"

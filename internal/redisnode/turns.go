@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
-	"github.com/quorumlock/redlock/internal/bridge"
+	"github.com/quorumlock/redlock/internal/park"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -115,7 +115,7 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		a.Left = 0 // the client would read Left as a key's TTL, but here it is only the wait time
 		// Park answers r if the client has tried to withdraw it. The receiver of an answer may send
 		// further requests, so t.mu must not be held yet.
-		bridge.Park(r, a)
+		park.WithReply(r, a)
 	}
 
 	t.mu.Lock()
