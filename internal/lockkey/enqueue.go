@@ -53,7 +53,7 @@ func (k *Key) Enqueue(q QueueRequest) *Poll {
 }
 
 // Parked receives the reply that makes the poll wait. Only the first call counts, because
-// node.Request.Park repeats the call of park.WithReply without the node's value.
+// park.WithReply causes two calls, and the second lacks the node's value.
 func (p *Poll) Parked(a node.Answer) {
 	if p.request.Parked != nil && !p.parked.Swap(true) {
 		a = p.nodes().Members[p.request.Node].Identify(node.OpQueue, a)

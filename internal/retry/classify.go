@@ -27,7 +27,7 @@ const (
 // has been shared.
 type Failure struct {
 	Class         Class
-	Name          string // the lock, which for a set need not be that of the loop; see Loop.Follow
+	Name          string // the lock's name; in a set, it may come from another loop
 	Replies       nodeset.Partial
 	Holder        token.Found // the token that has, or could have, a quorum
 	Unconfirmed   bool        // the holder has a quorum only if nodes that did not answer have its value

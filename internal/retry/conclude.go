@@ -84,8 +84,10 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 	heldHere, shared, stale := entry.Obstacle() // includes the failures of this loop
 	switch busy := entry.Busy(); {
 	case busy && (shared == nil || shared.Class != Held || stale):
+		// The lock was in use after the shared failure, which names no current holder.
 		return heldHere, l.inUse(), true
 	case shared == nil, stale && l.earlier != nil:
+		// The wait list has learned nothing since this caller joined it.
 		return heldHere, own, own != nil
 	default:
 		return heldHere, shared, !stale || shared.watched

@@ -41,8 +41,8 @@ func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, po
 	return &Loop{scheduler: s, ctx: ctx, id: id, waiter: waiter{spec: spec}, planner: planner{Policy: policy}}
 }
 
-// Follow makes the loop continue a call whose latest failure is earlier, which may be nil. A call for
-// a set of locks runs several loops.
+// Follow gives the loop the latest failure of a set's other loops, or nil. The loop reports that
+// failure if it runs out of time without evidence of its own.
 func (l *Loop) Follow(earlier *Failure) {
 	if earlier != nil && earlier.Class == Held && l.planner.Confirm {
 		// SkipHeld must not skip a job for a possible leftover, or for a name that the set has won since.
@@ -124,7 +124,7 @@ func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 	if report.Err != nil {
 		l.place.NoteInterruption(l.ctx)
 		l.interrupted = true
-		// Without this report, no metric of attempts would show an outage whose timeouts outlast every call.
+		// If every call ends before the node timeout, this is the only failed attempt that metrics see.
 		if outage := l.outage(); outage != nil && l.ctx.Err() != nil {
 			l.reportAttempt(l.planner.tries+1, elapsed, outage)
 		}

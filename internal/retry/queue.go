@@ -221,7 +221,7 @@ func (l *Loop) pacePolls(ctx context.Context, asked time.Duration, lastWaited bo
 	return false, l.sleep(ctx, left, nil)
 }
 
-// recordHolder makes the value that a poll has found the latest failure of the wait list.
+// recordHolder shares the holder that a poll has found with the wait list.
 func (l *Loop) recordHolder(poll nodeset.Reply, asked time.Duration) { l.holderRecorder()(poll, asked) }
 
 // holderRecorder returns a recordHolder that any goroutine may call, even after the loop has ended.

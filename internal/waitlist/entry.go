@@ -86,7 +86,7 @@ func (e *Entry[W, F]) Fail(failure *F, asked time.Duration) {
 	e.list.busy = false
 }
 
-// NoteBusy records a sign that the lock is in use, if that sign names no holder.
+// NoteBusy records that the lock is in use by an unknown holder.
 func (e *Entry[W, F]) NoteBusy() {
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()

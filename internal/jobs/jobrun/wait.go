@@ -70,8 +70,8 @@ func (r *run) forWholeCall(err error, limit time.Duration) error {
 	return &whole
 }
 
-// orEarlier returns err. But if a context has ended that step before it had any evidence, orEarlier
-// reports the failure of an earlier step instead, together with the context's error.
+// orEarlier combines the errors of two consecutive steps. If a context ended the later step before
+// err had a class, the result has the class of earlier and the context's error. Otherwise it is err.
 func orEarlier(err, earlier error) error {
 	var undecided, failure *redlock.QuorumError
 	if !errors.As(err, &undecided) || undecided.Class != nil || !errors.As(earlier, &failure) || failure.Class == nil {
