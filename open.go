@@ -63,8 +63,13 @@ import (
 //
 // While a group is in use, the client checks once per second whether its master has changed. Each
 // check asks a Sentinel, dials the master (with TLS, including a handshake) and closes that
-// connection. The first command after an idle period can still reach the old master. A custom
-// Dialer must return connections whose RemoteAddr identifies the server.
+// connection. A custom Dialer must return connections whose RemoteAddr identifies the server.
+//
+// If the last check is 2 s old, commands wait for a new check, by default for up to 400 ms. That
+// limit is eight times Options.NodeTimeout, but at most 1 s or one NodeTimeout, whichever is longer,
+// and at most half of ConnectTimeout. If the check fails or takes longer, commands go to the known
+// master, and do not wait again until a check has succeeded. A command can therefore reach a former
+// master for 2 s after the Sentinel in use has switched, and while no check succeeds in time.
 //
 // Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote.
 // Before a failover, however, the Sentinels accept any server at the master's address, and the node

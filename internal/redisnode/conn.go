@@ -32,8 +32,7 @@ type conn struct {
 	mayLoad   bool      // the server has served a request since those scripts failed to load
 	proven    bool      // a request has been answered
 	observed  bool      // retired early, but kept open to see whether the server replies; see lossHistory
-	checking  bool      // checkMaster is running
-	checked   time.Time // when the master's address was last checked
+	check     masterCheck
 
 	askingRefusal replyError // the reply to the latest ASKING, if that was an error
 
@@ -82,6 +81,9 @@ func (c *conn) markHeardLocked() {
 func (c *conn) needsPingLocked() bool {
 	return c.inFlight.len() == 0 && (c.sender.clock.Now()-c.idleSince >= c.sender.settings.pingAfterIdle() || c.hasInput())
 }
+
+// isAliveLocked reports whether the connection can be used without waiting for a PING.
+func (c *conn) isAliveLocked() bool { return c.ping == noPing && !c.needsPingLocked() }
 
 // isRetiredLocked reports whether the connection no longer takes new requests.
 func (c *conn) isRetiredLocked() bool { return c.sender.conn != c }

@@ -18,7 +18,8 @@ var (
 	errStillSilent  = errors.New("the server is still not responding")
 )
 
-// ready reports whether a request would be written without a dial or a PING first.
+// ready reports whether a request would be written without first waiting for a dial, a PING or a
+// check of the master.
 func (s *sender) ready() bool {
 	now := time.Since(s.created) // cheaper than s.clock, but misses a suspend, which the writer detects
 	if now < time.Duration(s.warmUntil.Load()) {
@@ -34,7 +35,7 @@ func (s *sender) ready() bool {
 }
 
 func (s *sender) readyLocked() bool {
-	return s.conn != nil && s.closeCtx.Err() == nil && s.conn.ping == noPing && !s.conn.needsPingLocked()
+	return s.conn != nil && s.closeCtx.Err() == nil && s.conn.isAliveLocked() && !s.conn.awaitsMasterLocked()
 }
 
 // changeLocked wakes the callers of connect.
@@ -113,7 +114,7 @@ func (s *sender) awaitReady(ctx context.Context, began, deadline time.Time) (dec
 		if err != nil || changed == nil {
 			return true, err
 		}
-		if d == nil { // a PING is in flight
+		if d == nil { // the connection is being verified
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -125,25 +126,35 @@ func (s *sender) awaitReady(ctx context.Context, began, deadline time.Time) (dec
 	return false, nil
 }
 
-// seek starts a PING or a dial if one is needed, and returns what to wait for. All
-// results are nil if the sender is ready or the server has replied since began.
+// seek starts to verify the connection or to dial, and returns what to wait for. All results are nil
+// if a caller that has waited since began can proceed.
 func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.closeCtx.Err() != nil:
 		return nil, nil, node.ErrClosed
-	case s.conn != nil && s.conn.heard.After(began), s.readyLocked():
+	case s.conn != nil && s.conn.verifyLocked(began):
 		return nil, nil, nil
 	case s.conn != nil:
-		s.conn.ping = max(s.conn.ping, pingWanted)
-		s.conn.wakeWriter()
 		return s.changed, nil, nil
 	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
 		return nil, nil, s.redial.failed
 	default:
 		return s.changed, s.dialLocked(maxRedial), nil
 	}
+}
+
+// verifyLocked starts the checks that an idle connection needs, and reports whether there is nothing
+// to wait for. A reply since began makes a PING unnecessary.
+func (c *conn) verifyLocked(began time.Time) bool {
+	c.startMasterCheckLocked()
+	if !c.heard.After(began) && !c.isAliveLocked() {
+		c.ping = max(c.ping, pingWanted)
+		c.wakeWriter()
+		return false
+	}
+	return !c.awaitsMasterLocked()
 }
 
 // dialLocked returns the latest dial if it is younger than maxAge, or starts another.
@@ -175,7 +186,8 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 			c.cancel()
 		}
 	case err == nil:
-		s.conn, c.checked, installed = c, d.since, true
+		s.conn, installed = c, true
+		c.confirmMasterLocked(d.since)
 		s.connections.Add(1)
 		s.redial.dialSucceeded(time.Since(d.since))
 		s.changeLocked()

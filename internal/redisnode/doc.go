@@ -6,8 +6,8 @@
 //
 // A request passes through sender.go (the queue), writer.go and reader.go. In a CPU-bound
 // process, direct.go lets the caller write. deadline.go decides timeouts, and connect.go and
-// redial.go replace connections. sentinel.go follows failovers, clusterclient.go finds the servers
-// of a redis.ClusterClient, and observe.go shows commands to go-redis hooks.
+// redial.go replace connections. mastercheck.go follows Sentinel failovers, clusterclient.go finds
+// the servers of a redis.ClusterClient, and observe.go shows commands to go-redis hooks.
 //
 // # Replacing connections
 //

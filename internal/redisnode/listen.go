@@ -123,6 +123,10 @@ func (t *turns) readMessages(c *socket) error {
 func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 	beat := max(listenerBeat, t.sender.settings.NodeTimeout)
 	time.AfterFunc(beat, func() {
+		if t.hasWaiters() { // they send nothing between polls, but must leave a former master too
+			t.sender.startMasterCheck()
+		}
+
 		switch {
 		case t.retire(c) || pinged && !c.hasInput() && !t.heard.Load():
 			t.closeListener(c, node.ErrTimeout)
@@ -134,6 +138,13 @@ func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 			t.watch(c, false, unchecked+beat)
 		}
 	})
+}
+
+// hasWaiters reports whether any request waits for a grant.
+func (t *turns) hasWaiters() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.expected) > 0
 }
 
 // needsPing reports whether unchecked, the time since the last PING, spans ListenerPolls poll

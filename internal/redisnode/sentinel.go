@@ -2,31 +2,19 @@ package redisnode
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"reflect"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/quorumlock/redlock/node"
 )
 
 // The Dialer of a go-redis failover client asks a Sentinel for the master and connects to it.
-// A node reconnects if the old master is down, silent or demoted. But the old master can also
-// keep accepting writes: for several seconds after a manual failover, and for as long as it
-// is cut off from the Sentinels. go-redis does not expose the Sentinels' announcements, so
-// a node that is in use calls the Dialer periodically and compares the addresses.
-
-// masterCheckInterval is the minimum time between two checks of the master's address.
-const masterCheckInterval = time.Second
+// mastercheck.go uses it to notice a failover.
 
 // maxLookup outlasts the 45 s that go-redis's defaults need to replace a hung Sentinel.
 const maxLookup = time.Minute
-
-var errMasterMoved = errors.New("the Sentinels name another master")
 
 // A dialFunc is the type of redis.Options.Dialer.
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -87,58 +75,5 @@ func persistent(closeCtx context.Context, dial dialFunc) dialFunc {
 		ctx, cancel := context.WithTimeout(closeCtx, maxLookup)
 		defer cancel()
 		return dial(ctx, network, addr)
-	}
-}
-
-// masterOf returns the address of the server behind a dialed connection, or "" if the node
-// does not use Sentinel.
-func (s *sender) masterOf(dialed net.Conn) string {
-	if !IsSentinel(s.options) {
-		return ""
-	}
-	return fmt.Sprint(dialed.RemoteAddr())
-}
-
-// startMasterCheckLocked starts checkMaster if it is due.
-func (c *conn) startMasterCheckLocked(now time.Time) {
-	if c.master != "" && !c.checking && now.Sub(c.checked) >= masterCheckInterval {
-		c.checking = true
-		go c.checkMaster()
-	}
-}
-
-// checkMaster replaces the connections that do not lead to the current master. If the Sentinels
-// or the new master cannot be reached, the connections stay.
-func (c *conn) checkMaster() {
-	s := c.sender
-	ctx, cancel := context.WithTimeout(c.ctx, s.settings.ConnectTimeout)
-	defer cancel()
-	master := c.master
-	switch dialed, err := s.options.Dialer(ctx, s.options.Network, s.options.Addr); {
-	case err == nil:
-		master = s.masterOf(dialed)
-		_ = dialed.Close()
-		s.turns.follow(master)
-	case errors.Is(err, node.ErrConfig): // there is no single master any more; see masterDialer
-		master = ""
-	}
-	var results []result
-	s.mu.Lock()
-	c.checking, c.checked = false, time.Now()
-	if master != c.master {
-		results = c.retireLocked(errMasterMoved)
-	}
-	s.mu.Unlock()
-	s.deliver(results)
-}
-
-// follow closes the listener unless it is connected to the address master. The new master would
-// skip waiters that have no subscription on it.
-func (t *turns) follow(master string) {
-	t.mu.Lock()
-	listener := t.listener
-	t.mu.Unlock()
-	if listener != nil && listener.master != master {
-		t.closeListener(listener, errMasterMoved)
 	}
 }

@@ -25,6 +25,7 @@ type group struct {
 	replica *embedded.Node
 	master  atomic.Pointer[embedded.Node] // nil while the Sentinels are unreachable
 	stuck   atomic.Pointer[chan struct{}] // if set, a dial ignores its context until this is closed
+	latency atomic.Int64                  // how long a lookup takes, as a time.Duration
 	open    atomic.Int64                  // number of open connections
 }
 
@@ -48,6 +49,7 @@ func (g *group) dial(context.Context, string, string) (net.Conn, error) {
 	if master == nil {
 		return nil, errors.New("all sentinels are unreachable")
 	}
+	time.Sleep(time.Duration(g.latency.Load()))
 	if stuck := g.stuck.Load(); stuck != nil {
 		<-*stuck
 	}
@@ -90,6 +92,100 @@ func TestNodeLeavesAnOldMasterThatStillAcceptsWrites(t *testing.T) {
 		assert.Zero(t, g.open.Load())
 		requireVote(t, node.VoteYes, g.acquire("after", "ours"))
 		assert.Equal(t, []string{"after"}, g.replica.Keys())
+	})
+}
+
+const (
+	maxMasterAge = 2 * time.Second // after this idle time, a request waits for a check of the master
+	masterWait   = 8 * nodeTimeout // the limit of that wait
+)
+
+func TestIdleNodeSendsNoRequestToAFormerMaster(t *testing.T) {
+	for _, idle := range []time.Duration{maxMasterAge, pingAfter, ttl / 2} {
+		for _, op := range []node.Op{node.OpExtend, node.OpRelease, node.OpLook} {
+			withGroup(t, func(t *testing.T, g *group) {
+				requireVote(t, node.VoteYes, g.acquire("job", "ours"))
+				g.master.Store(g.replica)
+				g.latency.Store(int64(nodeTimeout * 3 / 4)) // the check and the dial together exceed the timeout
+				time.Sleep(idle)
+
+				requireVote(t, node.VoteAbsent, g.send(node.Command{Op: op, Key: "job", Value: "ours", TTL: ttl}))
+			})
+		}
+	}
+}
+
+func TestConnectWaitsForASlowSentinelAndTheNewMaster(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		g.master.Store(g.replica)
+		g.latency.Store(int64(masterWait - time.Millisecond))
+		time.Sleep(maxMasterAge)
+
+		require.False(t, g.Ready())
+		require.NoError(t, g.Connect(t.Context()))
+		requireVote(t, node.VoteYes, g.acquire("job", "ours"))
+		assert.Equal(t, []string{"job"}, g.replica.Keys())
+	})
+}
+
+func TestWaiterLeavesAFormerMasterBetweenItsPolls(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		waiter := queueBehindHolder(t, &g.fixture, "job")
+		g.master.Store(g.replica)
+		time.Sleep(maxMasterAge)
+
+		require.Len(t, waiter, 1, "the waiter stays on the old master")
+		assert.Error(t, requireVote(t, node.VoteQueued, waiter).Err)
+	})
+}
+
+// delay returns how long a command takes.
+func (g *group) delay(t *testing.T) time.Duration {
+	t.Helper()
+	start := time.Now()
+	g.use(t)
+	return time.Since(start)
+}
+
+func TestNodeInSteadyUseNeverWaitsForASentinel(t *testing.T) {
+	for _, latency := range []time.Duration{masterWait / 2, 3 * time.Second, 2 * connectTimeout} {
+		withGroup(t, func(t *testing.T, g *group) {
+			g.latency.Store(int64(latency))
+			for range 100 {
+				time.Sleep(300 * time.Millisecond)
+				assert.Zero(t, g.delay(t), "with a latency of %v", latency)
+			}
+
+			g.latency.Store(0)
+			time.Sleep(latency) // lets the last dial return
+		})
+	}
+}
+
+func TestHungSentinelsDelayOnlyTheFirstRequest(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		stuck := make(chan struct{})
+		g.stuck.Store(&stuck)
+		for _, want := range []time.Duration{masterWait, 0, 0} {
+			time.Sleep(time.Minute)
+			assert.Equal(t, want, g.delay(t))
+		}
+
+		// Once the Sentinels are back, an idle node checks first again.
+		close(stuck)
+		time.Sleep(time.Minute)
+		g.master.Store(g.replica)
+		time.Sleep(maxMasterAge)
+		requireVote(t, node.VoteYes, g.acquire("job", "ours"))
+		assert.Equal(t, []string{"job"}, g.replica.Keys())
+	})
+}
+
+func TestUnreachableSentinelsDelayNoRequest(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		g.master.Store(nil)
+		time.Sleep(time.Minute)
+		assert.Zero(t, g.delay(t))
 	})
 }
 

@@ -69,6 +69,9 @@ func (c *conn) startWriteLocked(now time.Time) (batch []byte, withdrawn []result
 // to batch. It also returns the requests that turned out to be withdrawn.
 func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn []result) {
 	s := c.sender
+	if s.queue.len() > 0 {
+		c.startMasterCheckLocked()
+	}
 
 	// An idle connection may be dead. It is checked first, while the queued requests can still
 	// move to another connection.
@@ -100,6 +103,10 @@ func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn
 	// A server that was too busy to load the scripts has recovered.
 	if c.mayLoad {
 		batch = c.appendLoadsLocked(batch, now)
+	}
+	// The server may be a former master. checkMaster wakes the writer when the wait ends.
+	if c.awaitsMasterLocked() {
+		return batch, nil
 	}
 	batch, withdrawn = c.appendQueuedLocked(batch, extensionsOnly, now)
 	// The reply to any command of this batch ends the check. The batch can be empty if every
@@ -217,5 +224,4 @@ func (c *conn) endWrite() {
 		c.wakeAfterWrite = false
 		c.wakeWriter()
 	}
-	c.startMasterCheckLocked(now)
 }

@@ -1,0 +1,182 @@
+package redisnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// A node reconnects if the former master of its Sentinel group is down, silent or demoted. But a
+// former master can also keep accepting writes: for about 10 s after a planned failover, and for as
+// long as it is cut off from the Sentinels. go-redis does not expose the Sentinels' announcements,
+// so a node that is in use calls the failover client's Dialer and compares the addresses.
+
+const (
+	// masterCheckInterval is the age of the last check at which a request starts the next check.
+	masterCheckInterval = time.Second
+	// maxMasterAge is the age at which a request also waits for that check. The difference lets a
+	// node in steady use check in the background.
+	maxMasterAge = 2 * time.Second
+)
+
+var errMasterMoved = errors.New("the Sentinels name another master")
+
+// A masterCheck records how recently a Sentinel has named the server of a connection.
+type masterCheck struct {
+	confirmed time.Duration // when the last successful lookup began, on the sender's clock
+	running   bool          // checkMaster is running
+	waitUntil time.Time     // when requests stop waiting for the running check
+}
+
+// masterWait returns how long requests wait for a check. It leaves Connect the time to reach a new
+// master.
+func (s Settings) masterWait() time.Duration {
+	return min(handshakeWait(s.NodeTimeout), s.ConnectTimeout/2)
+}
+
+// confirmMasterLocked records a successful lookup that started at began.
+func (c *conn) confirmMasterLocked(began time.Time) {
+	// Without the limit, the result of a slow lookup would always be too old to use.
+	age := min(time.Since(began), masterCheckInterval)
+	c.check = masterCheck{confirmed: c.sender.clock.Now() - age}
+}
+
+// masterAgeLocked returns the age of the last successful lookup, or 0 if the node does not use Sentinel.
+func (c *conn) masterAgeLocked() time.Duration {
+	if c.master == "" {
+		return 0
+	}
+	return c.sender.clock.Now() - c.check.confirmed
+}
+
+// awaitsMasterLocked reports whether requests must wait for a check of the master.
+func (c *conn) awaitsMasterLocked() bool {
+	if c.masterAgeLocked() < maxMasterAge {
+		return false
+	}
+	return !c.check.running || time.Now().Before(c.check.waitUntil)
+}
+
+// startMasterCheck starts a check of the current connection if one is due.
+func (s *sender) startMasterCheck() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil {
+		s.conn.startMasterCheckLocked()
+	}
+}
+
+// startMasterCheckLocked starts checkMaster if it is due.
+func (c *conn) startMasterCheckLocked() {
+	if c.check.running || c.masterAgeLocked() < masterCheckInterval {
+		return
+	}
+	now := time.Now()
+	c.check.running = true
+	c.check.waitUntil = now.Add(c.sender.settings.masterWait())
+	go c.checkMaster(now)
+}
+
+// checkMaster looks up the master until that succeeds or the connection is closed. One check thus
+// spans a whole outage of the Sentinels, and only the first requests of that outage wait.
+func (c *conn) checkMaster(began time.Time) {
+	s := c.sender
+	timer := time.AfterFunc(time.Until(began.Add(s.settings.masterWait())), c.wakeMasterWaiters)
+	defer timer.Stop()
+
+	for {
+		if master, ok := s.lookUpMaster(c.ctx); ok {
+			c.followMaster(master, began)
+			return
+		}
+
+		s.mu.Lock()
+		c.check.waitUntil = time.Time{}
+		s.mu.Unlock()
+		c.wakeMasterWaiters()
+
+		if sleep(c.ctx, masterCheckInterval) != nil {
+			return
+		}
+		began = time.Now()
+	}
+}
+
+// wakeMasterWaiters makes the writer and the callers of connect test awaitsMasterLocked again.
+func (c *conn) wakeMasterWaiters() {
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
+	c.sender.changeLocked()
+	c.wakeWriter()
+}
+
+// lookUpMaster returns the address of the master that a Sentinel names, and whether it has found out.
+func (s *sender) lookUpMaster(ctx context.Context) (master string, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, s.settings.ConnectTimeout)
+	defer cancel()
+
+	dialed, err := s.options.Dialer(ctx, s.options.Network, s.options.Addr)
+	switch {
+	case err == nil:
+		defer dialed.Close()
+		return s.masterOf(dialed), true
+	case errors.Is(err, node.ErrConfig): // there is no single master any more; see masterDialer
+		return "", true
+	default:
+		return refusingMaster(err)
+	}
+}
+
+// masterOf returns the address of the server behind a dialed connection, or "" if the node
+// does not use Sentinel.
+func (s *sender) masterOf(dialed net.Conn) string {
+	if !IsSentinel(s.options) {
+		return ""
+	}
+	return fmt.Sprint(dialed.RemoteAddr())
+}
+
+// refusingMaster returns the address in a Dialer's error if the dial of the master has failed at
+// once. go-redis wraps such an error if it concerns a Sentinel, but a timeout can concern either.
+func refusingMaster(err error) (master string, ok bool) {
+	failure, isUnwrapped := err.(*net.OpError) //nolint:errorlint // a wrapped error must not match
+	if !isUnwrapped || failure.Addr == nil || failure.Timeout() || errors.Is(err, context.Canceled) {
+		return "", false
+	}
+	return failure.Addr.String(), failure.Op == "dial"
+}
+
+// followMaster ends a check whose lookup started at began. It replaces the connections that do not
+// lead to master.
+func (c *conn) followMaster(master string, began time.Time) {
+	s := c.sender
+	s.turns.follow(master)
+
+	var results []result
+	s.mu.Lock()
+	if master == c.master {
+		c.confirmMasterLocked(began)
+	} else {
+		s.redial.progress = time.Now() // restarts the timeouts of the requests that have waited
+		results = c.retireLocked(errMasterMoved)
+	}
+	s.mu.Unlock()
+
+	c.wakeMasterWaiters()
+	s.deliver(results)
+}
+
+// follow closes the listener unless it is connected to the address master. The new master would
+// skip waiters that have no subscription on it.
+func (t *turns) follow(master string) {
+	t.mu.Lock()
+	listener := t.listener
+	t.mu.Unlock()
+	if listener != nil && listener.master != master {
+		t.closeListener(listener, errMasterMoved)
+	}
+}
