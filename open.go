@@ -104,6 +104,9 @@ func New(nodes []*redis.Options, opts *Options) (*Client, error) {
 // queue notifications, replies that arrive after the timeout, or commands that the client skips.
 //
 // [Client.Shutdown] waits up to a second for running hooks. [Client.Close] cancels their contexts.
+//
+// A hook cannot mock a server, so the node of a redismock client fails with [node.ErrConfig]. Tests
+// can use miniredis or package redlocktest.
 func NewFromClients(clients []*redis.Client, opts *Options) (*Client, error) {
 	universal := make([]redis.UniversalClient, len(clients))
 	for i, client := range clients {

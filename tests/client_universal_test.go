@@ -177,3 +177,22 @@ func TestNewClientMustSelectOneDatabaseForAllMasters(t *testing.T) {
 		assert.Empty(t, servers[0].Keys())
 	})
 }
+
+func TestOnlyAClientThatSendsNothingCountsAsAMock(t *testing.T) {
+	withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
+		ping := func(opt *redis.Options) error {
+			client, err := redlock.New([]*redis.Options{opt}, nil)
+			require.NoError(t, err)
+			defer client.Close()
+			return client.Ping(t.Context())
+		}
+		opt := servers[0].Options()
+
+		opt.MaxRetries = -1
+		assert.NoError(t, ping(closedAtEnd(t, redis.NewClient(opt)).Options()))
+
+		opt.MaxRetries = -2 // as in redismock
+		assert.NoError(t, ping(opt), "New ignores the retries of plain options")
+		assertMisconfigured(t, ping(closedAtEnd(t, redis.NewClient(opt)).Options()), "use miniredis or redlocktest")
+	})
+}

@@ -60,7 +60,11 @@ func New(opt *redis.Options, s Settings) *Node { return newNode(context.Backgrou
 func newNode(parent context.Context, opt *redis.Options, s Settings) *Node {
 	closeCtx, cancelClose := context.WithCancelCause(parent)
 	own := ownOptions(opt, s)
-	if IsSentinel(own) {
+	switch {
+	case isMock(opt, s.Hooks):
+		own.Dialer = refuseMock
+		s.Hooks = nil // a failed command must not fulfill an expectation
+	case IsSentinel(own):
 		// own.Dialer is already interruptible, which enforces maxLookup. The second wrapper
 		// lets the caller return while that dial continues.
 		own.Dialer = interruptible(persistent(closeCtx, own.Dialer))
