@@ -18,8 +18,9 @@ type releaseCall struct {
 var errEnded = errors.New("it had ended before the release")
 
 // Release gives up the lock and deletes its key on every node. It returns as soon as a quorum
-// has confirmed, and the other deletes continue in the background. Whatever the result, the
-// lock is no longer held. If [Options].MinHold has not passed, a marker replaces the key.
+// is known not to have the key, and the other deletes continue in the background. Whatever the
+// result, the lock is no longer held. If [Options].MinHold has not passed, a marker replaces
+// the key.
 //
 // The deletes are sent even if ctx has ended. ctx limits only the wait for connections.
 //

@@ -135,6 +135,40 @@ func TestShutdownRetriesUntilTheLockIsFreeOrTimeIsUp(t *testing.T) {
 	}
 }
 
+// Node 0 fails before the acquisition, so it never has the key. Node 1 fails with the key, which
+// would block the lock if node 1 returned alone.
+func TestShutdownDoesNotCountAFailedNodeAsFree(t *testing.T) {
+	const connectTimeout, outage = 5 * time.Second, 2500 * time.Millisecond
+	for name, tc := range map[string]struct {
+		returning   int // the node that comes back
+		after, took time.Duration
+		keysLeft    int
+		want        error
+	}{
+		"the node with the key returns":         {returning: 1, after: outage, took: outage},
+		"the other node returns":                {returning: 0, after: outage, took: outage, keysLeft: 1},
+		"the other node has returned unnoticed": {returning: 0, keysLeft: 1},
+		"no node returns in time":               {returning: 1, after: time.Minute, took: connectTimeout, keysLeft: 1, want: redlock.ErrNoQuorum},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				c.nodes[0].Down()
+				lock := c.held(time.Hour)
+				synctest.Wait()
+				c.nodes[1].Down()
+				require.NoError(t, lock.Release(t.Context()), "a quorum is known not to have the key")
+				synctest.Wait()
+				defer time.AfterFunc(tc.after, c.nodes[tc.returning].Up).Stop()
+				synctest.Wait()
+
+				took := durationOf(func() { assert.ErrorIs(t, c.client.Shutdown(t.Context()), tc.want) })
+				assert.InDelta(t, tc.took, took, float64(100*time.Millisecond))
+				assert.Equal(t, tc.keysLeft, keys(c.nodes))
+			})
+		})
+	}
+}
+
 func TestShutdownDoesNotRetryForADeadMinority(t *testing.T) {
 	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)

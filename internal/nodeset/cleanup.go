@@ -91,17 +91,26 @@ func (m *Member) sendDeletes() {
 
 func (m *Member) newDeleteLocked(t *task, now time.Duration) *node.Request {
 	raced := t.SetInFlight
-	r := &node.Request{Command: t.command(now), Timeout: m.set.ReplyTimeout, Sent: time.Now()}
-	r.To = node.ReceiverFunc(func(a node.Answer) {
-		a, now := Sanitize(a), m.set.Now()
-		m.Observe(r, Observation{Answer: a, Elapsed: time.Since(r.Sent)})
+	return m.newRequest(t.command(now), func(vote node.Vote) {
+		now := m.set.Now()
 		m.mu.Lock()
-		state := m.cleanup.answered(t, a.Vote, raced, now)
+		state := m.cleanup.answered(t, vote, raced, now)
 		m.scheduleLocked(now)
 		m.mu.Unlock()
 		if state != Pending {
 			m.report(t, state)
 		}
+	})
+}
+
+// newRequest returns a request that belongs to no round. Its answer updates the node's health
+// before voted is called.
+func (m *Member) newRequest(c *node.Command, voted func(node.Vote)) *node.Request {
+	r := &node.Request{Command: c, Timeout: m.set.ReplyTimeout, Sent: time.Now()}
+	r.To = node.ReceiverFunc(func(a node.Answer) {
+		a = Sanitize(a)
+		m.Observe(r, Observation{Answer: a, Elapsed: time.Since(r.Sent)})
+		voted(a.Vote)
 	})
 	return r
 }

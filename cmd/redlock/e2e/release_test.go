@@ -56,6 +56,38 @@ func TestTheLockIsReleasedAfterAnOutageAtTheEndOfTheJob(t *testing.T) {
 	c.masters.assertReleased(t)
 }
 
+// endJobAfterASecondFailure starts a job while node 0 is down, kills node 1, and ends the job. The key
+// on node 1 blocks the lock for as long as node 0 stays down.
+func endJobAfterASecondFailure(t *testing.T) *call {
+	t.Helper()
+	masters := fleet(process.Nodes(t, 3, process.Config{AppendOnly: true}))
+	require.NoError(t, masters[0].Kill())
+	c, endJob := masters.startStoppable(t, "-connect-timeout=1h")
+	require.NoError(t, masters[1].Kill())
+	endJob()
+	return c
+}
+
+func TestTheLockIsReleasedOnANodeThatReturnsWhileAnotherStaysDown(t *testing.T) {
+	t.Parallel()
+	c := endJobAfterASecondFailure(t)
+	time.Sleep(2500 * time.Millisecond) // the outage, which outlasts the second that a hurried exit allows
+	require.NoError(t, c.masters[1].Restart(true))
+
+	assert.Equal(t, 3, c.end())
+	assert.NotContains(t, c.errors(), cannotRelease)
+	assert.Zero(t, c.masters[1:].holds(t, "lock"))
+}
+
+func TestAKeyThatBlocksTheLockOnOneNodeCausesAWarning(t *testing.T) {
+	t.Parallel()
+	c := endJobAfterASecondFailure(t)
+	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+
+	assert.Equal(t, 3, c.end())
+	assert.Contains(t, c.errors(), cannotRelease)
+}
+
 func TestTheReleaseIsNotRetriedForLongIfTheJobNeverStarted(t *testing.T) {
 	t.Parallel()
 	masters := start(t)

@@ -133,18 +133,27 @@ func hasFailedShard(h redlock.NodeHealth) bool {
 	return h.State == redlock.NodeFaulty && errors.As(h.Err, new(*cluster.ShardError))
 }
 
-// Close gives the client up to a second to finish deleting its keys, and closes it.
-func (c *Client) Close() {
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = c.CloseAfter(now) // any keys that remain will expire
+// LacksQuorum reports whether fewer than a quorum of nodes are up.
+func (c *Client) LacksQuorum() bool {
+	up := 0
+	for _, h := range c.Health() {
+		if h.State == redlock.NodeUp {
+			up++
+		}
+	}
+	return up < c.Quorum()
 }
 
-// CloseAfter is like Close, but its time limit starts only when patience ends. It returns the error
-// of [redlock.Client.Shutdown].
+// Close gives the client up to a second to finish deleting its keys, and closes it.
+func (c *Client) Close() {
+	_ = c.CloseAfter(context.Background(), func() bool { return false }) // any keys that remain will expire
+}
+
+// CloseAfter is like Close, but calls needsLonger when the second has passed. If that returns true, the
+// client has until a second after patience ends. CloseAfter returns the error of [redlock.Client.Shutdown].
 //
 // It first waits briefly for pending handshakes, so that a short job also reports a wrong password.
-func (c *Client) CloseAfter(patience context.Context) error {
+func (c *Client) CloseAfter(patience context.Context, needsLonger func() bool) error {
 	select {
 	case <-c.checked:
 	case <-time.After(c.checkTime):
@@ -153,6 +162,12 @@ func (c *Client) CloseAfter(patience context.Context) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(patience))
 	defer cancel()
 	defer context.AfterFunc(patience, func() { time.AfterFunc(time.Second, cancel) })()
+	defer time.AfterFunc(time.Second, func() {
+		if !needsLonger() {
+			cancel()
+		}
+	}).Stop()
+
 	err := c.Shutdown(ctx)
 	// Check the shards after Shutdown, because a shard can fail after the quorum has replied.
 	for _, h := range c.Health() {
