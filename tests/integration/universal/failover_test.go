@@ -106,7 +106,8 @@ func TestSoakIdleClientWithDefaultOptionsLocksWhileEverySentinelHangs(t *testing
 		for _, limit := range []time.Duration{time.Second, 200 * time.Millisecond, 200 * time.Millisecond} {
 			time.Sleep(2 * formerMasterWindow)
 			start := time.Now()
-			assert.NoError(timing, client.TryDo(t.Context(), "job", time.Minute, func(context.Context) error { return nil }))
+			err := client.TryDo(t.Context(), "job", time.Minute, func(context.Context, *redlock.Lock) error { return nil })
+			assert.NoError(timing, err)
 			assert.Less(timing, time.Since(start), limit)
 		}
 		require.NoError(t, g.Sentinel.Kill()) // closing rdb may wait for a hung Sentinel
