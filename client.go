@@ -106,8 +106,9 @@ func (c *Client) String() string {
 // configuration errors early and makes the first acquisition as fast as later ones. An open
 // connection does not prove that its node can vote; see [Client.Ping].
 //
-// The error wraps [ErrNoQuorum], [ErrClosed] or the error of ctx. Dialing continues in the
-// background after Connect returns, and [Client.Health] shows the results.
+// The error wraps [ErrNoQuorum], [ErrClosed] or the error of ctx. If ctx ends during an outage that
+// the client knows of, it also wraps ErrNoQuorum. Dialing continues in the background after Connect
+// returns, and [Client.Health] shows the results.
 func (c *Client) Connect(ctx context.Context) error {
 	if !c.valid() {
 		return errInvalidClient
@@ -125,6 +126,10 @@ func (c *Client) Connect(ctx context.Context) error {
 	case c.nodes.Activity.IsDraining():
 		return errClosed
 	case ctx.Err() != nil:
+		if outage := c.nodes.Outage(node.OpLook, ""); outage != nil {
+			err.Class = ErrNoQuorum
+			err.Nodes = nodeResults(outage)
+		}
 		return err.withContext(ctx)
 	default:
 		err.Class = ErrNoQuorum
@@ -243,7 +248,8 @@ func listNames(names []string) string {
 // the error wraps:
 //   - a [LeftError], if other locks are still held. Shutdown does not release them, because
 //     their work may still be running.
-//   - [ErrNoQuorum], if too few nodes confirmed a delete within ConnectTimeout.
+//   - [ErrNoQuorum], if after ConnectTimeout too few nodes are known to be free of a key. A node
+//     that cannot vote does not count as free, even if it never had the key.
 //   - the error of ctx, if ctx ended first, or the error of [Client.Close].
 //
 // If ctx descends from the context of a function of Do, Shutdown would wait for its own

@@ -130,11 +130,18 @@ type endError struct {
 }
 
 func (e *endError) Error() string {
-	s := "redlock: " + quote.Name(e.name) + ": " + e.class.Error()
-	for _, err := range e.causes {
-		s += ": " + err.Error()
+	reason := e.class.Error()
+	for _, cause := range e.causes {
+		// The round that has found a loss is the last cause. Its message would repeat the name and the
+		// class, so it is shown with the whole reason instead.
+		if round := new(QuorumError); errors.As(cause, &round) && errors.Is(round.Class, e.class) {
+			shown := *round
+			shown.Class = errors.New(reason)
+			return shown.Error()
+		}
+		reason += ": " + cause.Error()
 	}
-	return s
+	return "redlock: " + quote.Name(e.name) + ": " + reason
 }
 
 func (e *endError) Unwrap() []error { return append([]error{e.class}, e.causes...) }

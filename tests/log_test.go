@@ -48,7 +48,7 @@ level=WARN msg="node had forgotten a key" node=node-1
 level=INFO msg="lock released" held=2.006s least_remaining=28.688s
 level=INFO msg="lock acquired" elapsed=4ms
 level=ERROR msg="lock lost" held=8.894s least_remaining=1s err="redlock: \"settle:2026-06-30\": lock lost"
-level=WARN msg="release failed" elapsed=4ms err="redlock: \"settle:2026-06-30\": lock lost: it had ended before the release: redlock: release \"settle:2026-06-30\": lock lost (0 of 3 nodes said yes, need 2; did not wait for 1)"
+level=WARN msg="release failed" elapsed=4ms err="redlock: release \"settle:2026-06-30\": lock lost: it had ended before the release (0 of 3 nodes said yes, need 2; did not wait for 1)"
 level=INFO msg="lock acquired" elapsed=4ms
 level=WARN msg="node in trouble" node=node-3 state=suspect err="no answer within the node timeout"
 level=INFO msg="lock released" held=1s least_remaining=28.694s

@@ -3,6 +3,7 @@ package nodeset
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,10 +71,14 @@ func newMember(set *shared, n node.Node) *Member {
 func (m *Member) connectingError() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.health.login != nil {
+	switch {
+	case m.health.login != nil:
 		return fmt.Errorf("%w: %w", ErrConnecting, m.health.login)
+	case m.health.down: // an earlier attempt has the likely cause
+		return fmt.Errorf("%w: %s", ErrConnecting, strings.TrimPrefix(m.health.err.Error(), "connecting: "))
+	default:
+		return ErrConnecting
 	}
-	return ErrConnecting
 }
 
 func (m *Member) reach() reach { return reach(m.cachedReach.Load()) }

@@ -73,6 +73,8 @@ func (s *sender) connect(ctx context.Context) error {
 		deadline = earlier(limit, s.redial.progress.Add(patience))
 		s.mu.Unlock()
 	}
+	s.awaitDialError(ctx)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.readyLocked() {
@@ -81,7 +83,7 @@ func (s *sender) connect(ctx context.Context) error {
 	if s.conn == nil {
 		s.redial.silentAt = time.Now()
 	}
-	return fmt.Errorf("connecting: %w", s.provider.blameLocked(timedOut))
+	return fmt.Errorf("connecting: %w", s.explainTimeoutLocked(timedOut))
 }
 
 // beginConnect returns how long connect may wait without progress, and the error for that timeout.

@@ -26,7 +26,7 @@ func (s *sender) open(ctx context.Context, opt redis.Options, greet greeting) (*
 	server := endpoint{opt.Dialer, opt.Network, opt.Addr}
 	dialed, err := server.dial(ctx, server.network, server.addr)
 	if err != nil {
-		return nil, s.openError(err)
+		return nil, s.openError(dialerError{err})
 	}
 	progressOf(ctx)(accepted)
 	sock := newSocket(s.closeCtx, dialed)

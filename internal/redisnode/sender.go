@@ -160,7 +160,7 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 	s.queue.deleteFunc(func(c call) bool {
 		err, deadline := refusal, later(c.start, progress).Add(c.timeout)
 		if err == nil && s.conn == nil && !deadline.After(now) {
-			err = s.provider.blameLocked(s.dialTimeoutLocked(now))
+			err = s.explainTimeoutLocked(s.dialTimeoutLocked(now))
 		}
 		if err == nil {
 			next = earlier(next, deadline)
@@ -177,7 +177,7 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 
 // dialTimeoutLocked returns the error of a request that timed out without a connection.
 func (s *sender) dialTimeoutLocked(now time.Time) error {
-	if s.redial.latest == nil {
+	if s.redial.latest == nil || s.redial.dialErr != nil { // that error says more than a duration
 		return node.ErrTimeout
 	}
 	since := now.Sub(s.redial.latest.since).Round(time.Millisecond)

@@ -2,6 +2,7 @@ package redisnode
 
 import (
 	"context"
+	"errors"
 	"net"
 	"reflect"
 	"sync/atomic"
@@ -34,7 +35,7 @@ func SameSentinel(a, b *redis.Options) bool {
 	return IsSentinel(a) && IsSentinel(b) && reflect.ValueOf(a.Dialer) == reflect.ValueOf(b.Dialer)
 }
 
-// interruptible returns a dialer that returns as soon as its context ends. With TLS, the Dialer
+// interruptible returns a dialer that returns soon after its context ends. With TLS, the Dialer
 // of a failover client ignores the context, and by default waits for a hung master forever.
 func interruptible(dial dialFunc) dialFunc {
 	type dialed struct {
@@ -43,22 +44,32 @@ func interruptible(dial dialFunc) dialFunc {
 	}
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		results := make(chan dialed)
+		abandoned := make(chan struct{})
+		defer close(abandoned)
 		go func() {
 			conn, err := dial(ctx, network, addr)
 			select {
 			case results <- dialed{conn, err}:
-			case <-ctx.Done():
+			case <-abandoned:
 				if err == nil {
 					_ = conn.Close()
 				}
 			}
 		}()
+
 		select {
 		case result := <-results:
 			return result.conn, result.err
 		case <-ctx.Done():
-			return nil, ctx.Err()
 		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the dial's own error names what timed out
+			select {
+			case result := <-results:
+				return result.conn, result.err
+			case <-time.After(dialErrorGrace):
+			}
+		}
+		return nil, ctx.Err()
 	}
 }
 

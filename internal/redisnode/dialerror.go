@@ -1,0 +1,58 @@
+package redisnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Requests and Connect usually time out before the dial that they wait for, and only a Dialer's error
+// says which step hangs, such as a DNS lookup. Their errors therefore include that of the last dial.
+
+// dialErrorGrace is how long a Dialer may take to return its error after its deadline.
+const dialErrorGrace = 20 * time.Millisecond
+
+// A dialerError is an error from the Dialer, as opposed to the handshake.
+type dialerError struct{ error }
+
+func (e dialerError) Unwrap() error { return e.error }
+
+// dialerErrorOf returns the Dialer's error in the error of a dial, or nil.
+func dialerErrorOf(err error) error {
+	var found dialerError
+	if errors.As(err, &found) {
+		return found.error
+	}
+	return nil
+}
+
+// explainTimeoutLocked adds the likely cause to the error of a wait for a connection.
+func (s *sender) explainTimeoutLocked(timeout error) error {
+	timeout = s.provider.blameLocked(timeout)
+	if s.redial.dialErr == nil {
+		return timeout
+	}
+	// The dial's error is not wrapped, because it is too old to classify this failure.
+	return fmt.Errorf("%w (last dial: %s)", timeout, s.redial.dialErr.Error())
+}
+
+// awaitDialError waits briefly for a first dial that is about to time out. The caller that has started
+// that dial has almost the same deadline, and would otherwise just miss its error.
+func (s *sender) awaitDialError(ctx context.Context) {
+	var first *dialing
+	s.mu.Lock()
+	if s.redial.failed == nil && len(s.redial.dials) > 0 {
+		first = s.redial.dials[0]
+	}
+	s.mu.Unlock()
+	if first == nil || time.Since(first.since) < s.settings.ConnectTimeout-dialErrorGrace {
+		return
+	}
+
+	select {
+	case <-first.done:
+	case <-time.After(dialErrorGrace):
+	case <-ctx.Done():
+	}
+}
