@@ -50,20 +50,75 @@ func ParseMap(reply []any, from string) (m Map, ok bool) {
 			}
 			host, _ := server[0].(string)
 			id, _ := server[2].(string)
-			addr := Resolve(fmt.Sprint(host, ":", server[1]), from)
-			r.Nodes = append(r.Nodes, redis.ClusterNode{Addr: addr, ID: cmp.Or(id, addr)})
+			r.Nodes = append(r.Nodes, redis.ClusterNode{Addr: fmt.Sprint(host, ":", server[1]), ID: id})
 		}
 		m = append(m, r)
 	}
+	m.resolve(from)
 	return m, true
+}
+
+// noAddress is announced for a server whose address the Cluster has lost. A lone TLS-only server
+// also announces it for itself.
+const noAddress = ":0"
+
+// resolve completes the addresses and IDs that the server at from has announced.
+func (m Map) resolve(from string) {
+	shared := m.sharedAddresses()
+	hasOneAddress := len(m.Servers()) == 1
+
+	for _, r := range m {
+		for i := range r.Nodes {
+			server := &r.Nodes[i]
+			switch {
+			case shared[server.Addr]:
+				// Keep a port 0. The port of from would merge the masters, and a scan would miss keys.
+				server.Addr = net.JoinHostPort(splitAnnounced(server.Addr, from))
+			case server.Addr == noAddress && hasOneAddress:
+				server.Addr = from
+			default:
+				server.Addr = Resolve(server.Addr, from)
+			}
+			server.ID = cmp.Or(server.ID, server.Addr)
+		}
+	}
+}
+
+// sharedAddresses returns the set of addresses that belong to more than one master.
+func (m Map) sharedAddresses() map[string]bool {
+	shared := map[string]bool{}
+	ids := map[string]string{} // by address
+	for _, r := range m {
+		master := r.Nodes[0]
+		if id, seen := ids[master.Addr]; seen && id != master.ID {
+			shared[master.Addr] = true
+		}
+		ids[master.Addr] = master.ID
+	}
+	return shared
 }
 
 // Resolve converts an address that the server at from has announced into one that can be dialed.
 // It replaces an empty host with the host of from, and adds brackets to an IPv6 address.
+//
+// It also replaces port 0, which a TLS-only server without tls-cluster announces, with the port of
+// from. A server with neither host nor port keeps port 0, so that it counts as unreachable.
 func Resolve(addr, from string) string {
+	host, port := splitAnnounced(addr, from)
+	if port == "0" && addr != noAddress {
+		_, port, _ = net.SplitHostPort(from)
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// splitAnnounced splits an address whose IPv6 host may lack brackets. An empty host means the host of from.
+func splitAnnounced(addr, from string) (host, port string) {
 	colon := strings.LastIndexByte(addr, ':')
-	own, _, _ := net.SplitHostPort(from)
-	return net.JoinHostPort(cmp.Or(addr[:max(colon, 0)], own), addr[colon+1:])
+	host = strings.Trim(addr[:max(colon, 0)], "[]")
+	if host == "" {
+		host, _, _ = net.SplitHostPort(from)
+	}
+	return host, addr[colon+1:]
 }
 
 // Masters returns the sorted addresses of the masters that own slots.
