@@ -7,13 +7,17 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 )
 
 // ClusterAddress returns the address of the Cluster that opt describes.
 func ClusterAddress(opt *redis.ClusterOptions) (Address, error) {
-	if opt == nil || len(opt.Addrs) == 0 || slices.ContainsFunc(opt.Addrs, isInvalidSeed) {
+	switch {
+	case opt != nil && len(opt.Addrs) == 0 && opt.ClusterSlots != nil:
+		return Address{}, errors.New("the options have ClusterSlots instead of Addrs, as for a failover cluster client: pass the client to NewFromUniversal")
+	case opt == nil, len(opt.Addrs) == 0, slices.ContainsFunc(opt.Addrs, isInvalidAddr):
 		return Address{}, errors.New("the options need Addrs, each of the form HOST:PORT")
 	}
 	return Address{Options: ServerOptions(opt, opt.Addrs[0]), Seeds: slices.Clone(opt.Addrs)}, nil
@@ -56,13 +60,14 @@ func (a Address) Server(addr string) *redis.Options {
 // serverName returns the name that the certificate of the server at addr must have. That is its own
 // host, with two exceptions. A configured name that is not a seed's host applies to all servers. So
 // does a seed's host name if the Cluster announces IP addresses, which certificates rarely list.
+// An empty host means localhost.
 func (a Address) serverName(addr string) string {
 	host, name := hostOf(addr), cmp.Or(a.TLSConfig.ServerName, hostOf(a.Addr))
 	isExplicit := !slices.ContainsFunc(a.Seeds, func(seed string) bool { return hostOf(seed) == name })
 	if isExplicit || net.ParseIP(host) != nil && net.ParseIP(name) == nil {
-		return name
+		return cmp.Or(name, "localhost")
 	}
-	return host
+	return cmp.Or(host, a.TLSConfig.ServerName, "localhost")
 }
 
 func hostOf(addr string) string {
@@ -89,6 +94,15 @@ func cutCluster(query url.Values) (isCluster bool, seeds []string, err error) {
 		return false, nil, clusterError{errors.New("the option addr= must be one HOST:PORT: repeat it for each further seed")}
 	}
 	return isCluster, seeds, nil
+}
+
+// isInvalidAddr is like isInvalidSeed, but allows an empty host, as in the examples of go-redis. In
+// a URL, an empty host more likely comes from an unset variable.
+func isInvalidAddr(addr string) bool {
+	if strings.HasPrefix(addr, ":") {
+		addr = "localhost" + addr
+	}
+	return isInvalidSeed(addr)
 }
 
 func isInvalidSeed(seed string) bool {

@@ -31,6 +31,8 @@ func TestMistakesInAClusterAddressAreNamed(t *testing.T) {
 		"redis://:secret@a:1?addr=b:2":                           "needs cluster=true",
 		"redis://:secret@a:1?cluster=true&addr=":                 "HOST:PORT",
 		"redis://:secret@a:1?cluster=true&addr=b":                "HOST:PORT",
+		"redis://:secret@a:1?cluster=true&addr=:2":               "HOST:PORT",
+		"redis://:secret@:1?cluster=true":                        "no host",
 		"redis://:secret@a:1?cluster=true&addr=u:secret@b:2":     "HOST:PORT",
 		"redis://:secret@a:1/1?cluster=true":                     "database 0",
 		"redis://:secret@a:1?cluster=true&db=1":                  "database 0",
@@ -50,11 +52,23 @@ func TestEachServerOfAClusterIsVerifiedByTheRightName(t *testing.T) {
 		{"seed:1", "seed", "shard:1", "shard"},
 		{"10.0.0.1:1", "10.0.0.1", "10.0.0.2:1", "10.0.0.2"},
 		{"seed:1", "chosen", "shard:1", "chosen"},
+		{":1", "", ":2", "localhost"},
+		{":1", "", "127.0.0.1:2", "localhost"},
+		{":1", "", "shard:1", "shard"},
+		{":1", "chosen", ":2", "chosen"},
+		{":1", "localhost", "shard:1", "localhost"},
 	} {
 		config := &tls.Config{ServerName: c.configured, MinVersion: tls.VersionTLS12}
 		a, err := nodelist.ClusterAddress(&redis.ClusterOptions{Addrs: []string{c.seed}, TLSConfig: config})
 		require.NoError(t, err)
 		assert.Equal(t, c.want, a.Server(c.server).TLSConfig.ServerName, c)
 		assert.Equal(t, c.configured, config.ServerName, "the caller's configuration was changed")
+	}
+}
+
+func TestASeedWithoutAHostStillNeedsAPort(t *testing.T) {
+	for _, seed := range []string{"", ":", ":0", ":65536", "::1", "::1:7000"} {
+		_, err := nodelist.ClusterAddress(&redis.ClusterOptions{Addrs: []string{seed}})
+		assert.ErrorContains(t, err, "HOST:PORT", seed)
 	}
 }

@@ -34,7 +34,11 @@ func (c *Cluster) identity() Identity {
 }
 
 // Restrict returns a copy of opt whose connections fail unless the server belongs to the Cluster.
-func (id Identity) Restrict(opt *redis.Options) *redis.Options {
+func (id Identity) Restrict(opt *redis.Options) *redis.Options { return id.restrict(opt, opt.Addr) }
+
+// restrict is like Restrict for the server that the slot map lists as addr. That differs from opt.Addr
+// if ClusterOptions.NewClient has translated it.
+func (id Identity) restrict(opt *redis.Options, addr string) *redis.Options {
 	restricted := *opt
 	restricted.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
 		if opt.OnConnect != nil { // it runs first, because it may log in
@@ -42,7 +46,7 @@ func (id Identity) Restrict(opt *redis.Options) *redis.Options {
 				return err
 			}
 		}
-		return id.Check(ctx, conn, opt.Addr)
+		return id.Check(ctx, conn, addr)
 	}
 	return &restricted
 }
@@ -90,5 +94,5 @@ func (s *sender) lockOptions() redis.Options {
 	if s.shard == nil {
 		return *s.options
 	}
-	return *s.shard.cluster.identity().Restrict(s.options)
+	return *s.shard.cluster.identity().restrict(s.options, s.shard.addr)
 }

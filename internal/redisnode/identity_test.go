@@ -9,9 +9,12 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2/proto"
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -128,5 +131,28 @@ func TestAManagedEndpointMayChangeItsServerIDs(t *testing.T) {
 		c.change(func() { c.impostors[shardB] = endpoint })
 		c.requireVoteOf(t, shardA)
 		assert.NoError(t, c.open(t, shardA, shardB).Connect(t.Context()))
+	})
+}
+
+func TestAManagedEndpointWithoutAHostIsRecognizedAtATranslatedAddress(t *testing.T) {
+	withStubCluster(t, func(t *testing.T, c *stubCluster) {
+		connections := 0
+		c.replaceMaster(func() string {
+			connections++
+			server := proto.Array(proto.String(""), proto.Int(1), proto.String(fmt.Sprint(connections)))
+			return proto.Array(proto.Array(proto.Int(0), proto.Int(cluster.Slots-1), server))
+		})
+		address, err := redisnode.ClusterClientAddress(&redis.ClusterOptions{
+			Addrs: []string{"alias:1"}, Dialer: c.dial,
+			NewClient: func(opt *redis.Options) *redis.Client {
+				opt.Addr = shardA
+				return redis.NewClient(opt)
+			},
+		})
+		require.NoError(t, err)
+
+		n := redisnode.Open(address, redisnode.Settings{NodeTimeout: nodeTimeout, ConnectTimeout: connectTimeout})
+		defer n.Close()
+		assert.NoError(t, n.Connect(t.Context()))
 	})
 }
