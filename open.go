@@ -133,6 +133,10 @@ func NewFromClients(clients []*redis.Client, opts *Options) (*Client, error) {
 // server, copies the options of the result, and closes that result. A Sentinel group also calls it
 // once with the address "FailoverClient", for the login and the database of all its masters.
 //
+// With TLS, the certificate of a Cluster's server may have the name that go-redis verifies, such as a
+// host that NewClient has translated, or the name that [ClusterNode] describes. The node may call
+// NewClient once for each name.
+//
 // The error wraps [ErrInvalid] for a redis.Ring, a wrapper or any other type, because the lock could
 // then be on another server than the application expects.
 func NewFromUniversal(clients []redis.UniversalClient, opts *Options) (*Client, error) {
@@ -196,11 +200,13 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // single Cluster can admit a second holder.
 //
 // opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
-// every process the same seeds. The node sends its credentials to every address that the Cluster
-// names, but lock commands only to servers whose slot map shows that they belong to the Cluster.
-// It also uses the dialer, TLS and login fields that [New] lists, and ignores all others, including
-// ClusterSlots and NewClient. For an existing *redis.ClusterClient, which may depend on those two or
-// be a Sentinel group, use [NewFromUniversal].
+// every process the same seeds. A seed without a host, such as ":7000", is the local machine.
+//
+// The node sends its credentials to every address that the Cluster names, but lock commands only to
+// servers whose slot map shows that they belong to the Cluster. It also uses the dialer, TLS and
+// login fields that [New] lists, and ignores all others, including ClusterSlots and NewClient. For an
+// existing *redis.ClusterClient, which may depend on those two or be a Sentinel group, use
+// [NewFromUniversal].
 //
 // If two nodes of a client are the same Cluster, the second to connect fails with
 // [node.ErrConfig]. The client can detect this only if the nodes are not wrapped. Wrapping also makes

@@ -125,7 +125,7 @@ type master struct {
 func (d *masterDialer) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	slots, err := d.slots(ctx)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("ClusterSlots: %w", err) // refusingMaster would blame the master for a bare error
 	}
 	addr, err := onlyMaster(slots)
 	if err != nil {
