@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +30,8 @@ type acquisition struct {
 	caller  context.Context
 	ctx     context.Context    // the caller's context, limited by WaitLimit
 	cancel  context.CancelFunc // cancels ctx; may be nil
-	name    string
+	key     string             // see setName
+	name    string             // the end of key
 	opts    *Options
 	terms   lease.Terms
 	timeout time.Duration // for each of the lock's commands
@@ -136,7 +138,20 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	if err != nil {
 		return acquisition{}, err
 	}
-	return acquisition{client: c, op: op, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms, timeout: timeout.ForLock(terms)}, nil
+
+	a := acquisition{client: c, op: op, caller: ctx, ctx: ctx, opts: opts, terms: terms, timeout: timeout.ForLock(terms)}
+	a.setName(name)
+	return a, nil
+}
+
+// setName stores a copy of name, because requests, errors and the lock outlive the call, after which
+// the caller may reuse the name's bytes. The key and the name share one allocation.
+func (a *acquisition) setName(name string) {
+	a.key = a.opts.key(name)
+	if a.opts.KeyPrefix == "" { // concatenation with an empty string does not copy
+		a.key = strings.Clone(name)
+	}
+	a.name = a.key[len(a.opts.KeyPrefix):]
 }
 
 func (a *acquisition) end() {
@@ -158,7 +173,7 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 
 func (a *acquisition) keySpec() lockkey.Spec {
 	return lockkey.Spec{
-		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.opts.key(a.name),
+		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.key,
 		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.timeout, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
 	}
 }

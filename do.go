@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/quote"
@@ -80,7 +81,7 @@ func do[H handle](
 	defer stop()
 	switch ended := cmp.Or(keepAliveErr, lock.Err()); {
 	case ctx.Err() != nil:
-		return c.newError(node.OpAcquire, name).withContext(ctx)
+		return c.newError(node.OpAcquire, strings.Clone(name)).withContext(ctx)
 	case c.nodes.Activity.IsDraining():
 		return closedError(opAcquire, name)
 	case ended != nil:
@@ -133,7 +134,7 @@ func (c *Client) checkNotHeld(ctx context.Context, name string, isTry bool) erro
 		if l := findLock(s.locks, name); l != nil && l.client == c && l.Err() == nil {
 			err := fmt.Errorf("redlock: %w: acquire %s under that lock's own context: locks are not reentrant", ErrInvalid, quote.Name(name))
 			if isTry {
-				return &ownLockError{err, &QuorumError{Op: opAcquire, Name: name, Need: c.nodes.Quorum, Class: ErrHeld}}
+				return &ownLockError{err, &QuorumError{Op: opAcquire, Name: strings.Clone(name), Need: c.nodes.Quorum, Class: ErrHeld}}
 			}
 			return err
 		}
@@ -210,5 +211,5 @@ func runError(name string, err, lost error) error {
 	if err == nil && lost == nil {
 		return nil
 	}
-	return &RunError{Name: name, Err: err, Lost: lost}
+	return &RunError{Name: strings.Clone(name), Err: err, Lost: lost}
 }

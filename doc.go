@@ -37,6 +37,15 @@
 // Beyond those, [Client.DoAll] holds several names at once, [Lock.Detach] and [Client.Resume] move
 // a lock to another process, [Client.Lead] elects a leader, and [Trace] feeds logs and metrics.
 //
+// # Arguments
+//
+// A call copies the strings and slices that it keeps, so the caller may reuse their memory once the
+// call has returned, as Fiber and fasthttp do. The contents of go-redis options are not copied.
+//
+// The client keeps a call's context while the lock is held or a request is unanswered. Only a
+// [Trace], go-redis hooks and custom nodes then read its values. If the client has any of these, do
+// not pass a context that a framework will reuse, such as a *gin.Context.
+//
 // # Guarantees
 //
 // No two clients hold the same lock at once, under these assumptions:

@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/node"
@@ -45,6 +46,8 @@ func (c *Client) RaiseFence(ctx context.Context, name string, above int64) error
 	if above < 1 || above > maxRaise {
 		return fmt.Errorf("redlock: %w: fence %d, want 1 to %d", ErrInvalid, above, int64(maxRaise))
 	}
+
+	name = strings.Clone(name) // the requests and the error outlive the call
 	connectWait, err := c.connectFor(ctx, node.OpRaise, name)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lease"
@@ -60,6 +61,8 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
+
+	name = strings.Clone(name) // the requests and the results outlive the call
 	replies, err := c.readAll(ctx, name, c.timeout.Reply)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -117,6 +118,10 @@ func leaderOf(result *LookResult) (string, error) {
 // For shorter delays, set [Options].RetryMax for the client or the call. FollowLeader then reads a
 // quorum every RetryMax/2.
 func (c *Client) FollowLeader(ctx context.Context, name string, call ...CallOption) iter.Seq2[string, error] {
+	// The iteration begins after the call has returned.
+	name = strings.Clone(name)
+	call = slices.Clone(call)
+
 	return func(yield func(string, error) bool) {
 		if err := c.followLeader(ctx, name, call, yield); err != nil {
 			yield("", err)

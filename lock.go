@@ -155,7 +155,8 @@ func (l *Lock) Done() <-chan struct{} {
 }
 
 // Context returns a copy of ctx that is cancelled when [Lock.Done] is closed, with the
-// result of [Lock.Err] as its cause. Call cancel when the work is finished.
+// result of [Lock.Err] as its cause. Call cancel when the work is finished. The lock uses ctx
+// until then.
 func (l *Lock) Context(ctx context.Context) (_ context.Context, cancel context.CancelFunc) {
 	return contextUnder(ctx, []*Lock{l})
 }

@@ -237,7 +237,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 	parts := make([]*part, len(names))
 	for i, name := range names {
 		parts[i] = &part{acquisition: a}
-		parts[i].name = name
+		parts[i].setName(name)
 	}
 	if err := gather(parts, mode.wait); err != nil {
 		inParallel(parts, (*part).drop)
@@ -379,7 +379,7 @@ type part struct {
 
 // isContended reports whether the name is missing and other callers are known to want it.
 func (p *part) isContended() bool {
-	return !p.isDelayed() && p.lock == nil && p.client.scheduler.IsContended(p.opts.key(p.name))
+	return !p.isDelayed() && p.lock == nil && p.client.scheduler.IsContended(p.key)
 }
 
 func (p *part) isDelayed() bool { return p.delayed != nil }

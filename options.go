@@ -174,8 +174,16 @@ type Options struct {
 	Trace *Trace
 }
 
-// complete returns o with its defaults filled in, or why it cannot be used.
+// complete is like withDefaults, but also copies the strings, whose bytes the caller may reuse.
 func (o *Options) complete() (Options, error) {
+	c, err := o.withDefaults()
+	c.KeyPrefix = strings.Clone(c.KeyPrefix)
+	c.Owner = strings.Clone(c.Owner)
+	return c, err
+}
+
+// withDefaults returns o with its defaults filled in, or why it cannot be used.
+func (o *Options) withDefaults() (Options, error) {
 	var c Options
 	if o != nil {
 		c = *o
@@ -273,7 +281,16 @@ func (o *Options) with(call []CallOption) (*Options, error) {
 		return nil, err
 	}
 	c.Clock, c.Trace = o.Clock, o.Trace
-	c, err := c.complete()
+
+	// Even a string that equals the client's may be in bytes that the caller will reuse.
+	c.KeyPrefix = o.KeyPrefix
+	if c.Owner == o.Owner {
+		c.Owner = o.Owner
+	} else {
+		c.Owner = strings.Clone(c.Owner)
+	}
+
+	c, err := c.withDefaults()
 	return &c, err
 }
 

@@ -19,7 +19,8 @@ import (
 // that caused them has returned, and shortly after [Client.Close] or [Client.Shutdown].
 //
 // A hook's context carries the values of the call, or of the acquisition for background work
-// such as keep-alive. Its cancellation is irrelevant.
+// such as keep-alive. Its cancellation is irrelevant. A hook can read those values after the call
+// has returned, and may keep the strings that it receives.
 //
 // Each AcquireStart is followed by one AcquireDone, and each successful AcquireDone by one
 // Ended. [Client.Resume] counts as an acquisition, and so does each try for a name of a

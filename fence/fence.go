@@ -77,6 +77,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // ErrStale means that the database has seen a greater fencing token: another client has acquired
@@ -173,7 +174,7 @@ func Verify(row *sql.Row, name string, token int64) error {
 func compare(op, name string, token, have int64) error {
 	switch {
 	case have > token:
-		return &StaleError{Name: name, Token: token, Have: have}
+		return &StaleError{Name: strings.Clone(name), Token: token, Have: have}
 	case have < token: // a narrow column, a trigger or a row policy
 		return fmt.Errorf("fence: %s %q with %d: the database kept %d; check that the fence column is a BIGINT", op, name, token, have)
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 )
@@ -17,7 +18,7 @@ import (
 // Requests for different keys run concurrently. Requests for the same key run one at a time, in
 // order, unless one of them times out.
 func Func(name string, do func(ctx context.Context, c *Command) Answer) Node {
-	n := &funcNode{name: name, do: do, last: make(map[string]chan struct{})}
+	n := &funcNode{name: strings.Clone(name), do: do, last: make(map[string]chan struct{})}
 	n.closeCtx, n.cancelClose = context.WithCancelCause(context.Background())
 	return n
 }

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -102,7 +103,7 @@ type Job struct {
 func New(client *redlock.Client, name string, length Length, opts *Options) (*Job, error) {
 	opts = cmp.Or(opts, &Options{})
 	j := &Job{
-		client: client, name: name, catchUp: opts.CatchUp, ttl: cmp.Or(opts.TTL, 30*time.Second), maxAttempts: opts.MaxAttempts,
+		client: client, name: strings.Clone(name), catchUp: opts.CatchUp, ttl: cmp.Or(opts.TTL, 30*time.Second), maxAttempts: opts.MaxAttempts,
 		calendar: period.Calendar{Length: period.Length(length), Zone: cmp.Or(opts.Zone, time.UTC), Offset: opts.Offset, Since: opts.Since},
 	}
 	if err := j.checkOptions(); err != nil {

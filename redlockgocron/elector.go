@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -45,7 +46,7 @@ func NewElector(client *redlock.Client, name string, ttl time.Duration) (*Electo
 	if _, err := check(client, name, ttl, nil); err != nil {
 		return nil, err
 	}
-	return &Elector{client: client, name: name, ttl: ttl}, nil
+	return &Elector{client: client, name: strings.Clone(name), ttl: ttl}, nil
 }
 
 // Run campaigns for leadership, and campaigns again after each loss. When ctx ends or the

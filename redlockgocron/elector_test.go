@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
 
 	"github.com/go-co-op/gocron/v2"
 	"github.com/stretchr/testify/assert"
@@ -223,5 +224,21 @@ func TestRunCanBeRepeatedButNotOverlapped(t *testing.T) {
 		go func() { c.result <- c.Run(t.Context()) }()
 		synctest.Wait()
 		assert.True(t, c.leads())
+	})
+}
+
+func TestAnElectorsNameSurvivesTheReuseOfItsBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Owner: "candidate"})
+		buffer := []byte("first")
+		elector, err := redlockgocron.NewElector(client, unsafe.String(&buffer[0], len(buffer)), ttl)
+		require.NoError(t, err)
+		copy(buffer, "later")
+
+		go func() { _ = elector.Run(t.Context()) }()
+		synctest.Wait()
+		owner, err := client.Leader(t.Context(), "first")
+		require.NoError(t, err)
+		assert.Equal(t, "candidate", owner)
 	})
 }

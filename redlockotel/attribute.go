@@ -20,20 +20,28 @@ type labelSet struct {
 	limit int // negative means none
 
 	mu   sync.RWMutex
-	seen map[string]bool // guarded by mu
+	seen map[string]string // the set's own copy of each value; guarded by mu
 }
 
-// admit returns label as valid UTF-8, or OverflowLabel if label is new and the set is full.
+// admit returns a copy of label as valid UTF-8, or OverflowLabel if label is new and the set is
+// full. The SDK keeps the result, whereas the caller may reuse the bytes of label.
 func (s *labelSet) admit(label string) string {
 	label = validUTF8(label)
 	if s.limit < 0 {
-		return label
+		return strings.Clone(label)
 	}
+
 	s.mu.RLock()
-	known, full := s.seen[label], len(s.seen) >= s.limit
+	own, known := s.seen[label]
+	full := len(s.seen) >= s.limit
 	s.mu.RUnlock()
-	if known || !full && s.add(label) {
-		return label
+	switch {
+	case known:
+		return own
+	case !full:
+		if own = strings.Clone(label); s.add(own) {
+			return own
+		}
 	}
 	return OverflowLabel
 }
@@ -43,7 +51,8 @@ func (s *labelSet) add(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.seen) < s.limit {
-		s.seen[label] = true
+		s.seen[label] = label
 	}
-	return s.seen[label]
+	_, ok := s.seen[label]
+	return ok
 }

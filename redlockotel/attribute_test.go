@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,6 +20,7 @@ import (
 	"github.com/quorumlock/redlock/fence"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlockotel"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 func wholeName(name string) string { return name }
@@ -112,4 +114,24 @@ func TestSpansKeepTheLockNameBeyondTheCap(t *testing.T) {
 		telemetry.Trace().Released(t.Context(), redlock.ReleasedInfo{LockInfo: redlock.LockInfo{Name: name}})
 	}
 	assert.Contains(t, s.spans.Ended()[1].Attributes(), attribute.String("redlock.lock", "b"))
+}
+
+func TestAttributesSurviveTheReuseOfTheirBytes(t *testing.T) {
+	for _, limit := range []int{0, -1} {
+		buffer := []byte("first")
+		lent := unsafe.String(&buffer[0], len(buffer))
+		s, telemetry := newSDK(&redlockotel.Options{Lock: func(string) string { return lent }, MaxLockLabels: limit})
+		client := redlocktest.NewClient(t, redlocktest.Nodes(1), &redlock.Options{Trace: telemetry.Trace(), NodeTimeout: time.Minute})
+		lock, err := client.TryAcquire(t.Context(), lent, time.Hour)
+		require.NoError(t, err)
+		require.NoError(t, lock.Release(t.Context()))
+		_ = telemetry.StaleWrite(t.Context(), lent, fence.ErrStale)
+		copy(buffer, "later")
+
+		got := s.attributes(t)
+		for _, key := range []string{"redlock.lock", "redlock.store"} {
+			assert.Contains(t, got, attribute.String(key, "first"), "limit %d", limit)
+			assert.NotContains(t, got, attribute.String(key, "later"), "limit %d", limit)
+		}
+	}
 }

@@ -61,6 +61,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	"go.opentelemetry.io/otel"
@@ -128,7 +129,7 @@ func New(opts *Options) *Telemetry {
 	return &Telemetry{
 		tracer:      tracers.Tracer(scope),
 		lock:        opts.Lock,
-		labels:      labelSet{limit: cmp.Or(opts.MaxLockLabels, DefaultMaxLockLabels), seen: map[string]bool{}},
+		labels:      labelSet{limit: cmp.Or(opts.MaxLockLabels, DefaultMaxLockLabels), seen: map[string]string{}},
 		instruments: newInstruments(meters.Meter(scope)),
 	}
 }
@@ -158,7 +159,7 @@ func (t *Telemetry) Trace() *redlock.Trace {
 //	err := telemetry.StaleWrite(ctx, "ledger", guard.Claim(ctx, tx, name, lock.Fence()))
 func (t *Telemetry) StaleWrite(ctx context.Context, store string, err error) error {
 	if errors.Is(err, fence.ErrStale) {
-		t.staleWrites.Add(ctx, 1, metric.WithAttributes(text("redlock.store", store)))
+		t.staleWrites.Add(ctx, 1, metric.WithAttributes(text("redlock.store", strings.Clone(store)))) // a new series keeps the string
 	}
 	return err
 }

@@ -38,6 +38,8 @@ func (c *cache[V]) get(key string) V {
 	if v, ok := values[label]; ok {
 		return v
 	}
+
+	label = strings.Clone(label) // the caller may reuse the bytes of key
 	next := make(map[string]V, len(values)+1)
 	maps.Copy(next, values)
 	next[label] = c.make(label)

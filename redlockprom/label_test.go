@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/assert"
@@ -79,4 +80,19 @@ func TestALockKeepsItsLabelOnceTheCapIsReached(t *testing.T) {
 	assert.Contains(t, got, "redlock_held{lock=\"a\uFFFD\"} 2")
 	assert.Contains(t, got, `redlock_waiting{lock="_overflow"} 0`)
 	assert.Contains(t, got, `redlock_held{lock="_overflow"} 1`)
+}
+
+func TestLabelsSurviveTheReuseOfTheirBytes(t *testing.T) {
+	buffer := []byte("first")
+	lent := unsafe.String(&buffer[0], len(buffer))
+	reg := prometheus.NewPedanticRegistry()
+	m := redlockprom.New(reg, &redlockprom.Options{Lock: func(string) string { return lent }})
+	m.Trace().AcquireStart(t.Context(), redlock.AcquireStartInfo{Name: "job"})
+	_ = m.StaleWrite(lent, nil)
+	copy(buffer, "later")
+
+	got := text(t, reg)
+	assert.Contains(t, got, `redlock_waiting{lock="first"} 1`)
+	assert.Contains(t, got, `redlock_stale_writes_total{store="first"} 0`)
+	assert.NotContains(t, got, `"later"`)
 }

@@ -41,6 +41,7 @@ package redlockprom
 import (
 	"cmp"
 	"errors"
+	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -131,7 +132,7 @@ func (m *Metrics) of(name string) *lockMetrics {
 //
 // Call it for every write, so that the counter is exported at zero before its first increment.
 func (m *Metrics) StaleWrite(store string, err error) error {
-	counter := m.staleWrites.WithLabelValues(validLabel(store))
+	counter := m.staleWrites.WithLabelValues(validLabel(strings.Clone(store))) // a new series keeps the string
 	if errors.Is(err, fence.ErrStale) {
 		counter.Inc()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,7 +82,7 @@ func NewNode(name string, c clock.Clock) *Node {
 		c = clock.System()
 	}
 	n := &Node{
-		name:    name,
+		name:    strings.Clone(name),
 		clock:   c,
 		keys:    make(map[string]entry),
 		queues:  make(map[string][]*message),
@@ -304,11 +305,11 @@ func (n *Node) Set(key, value string, ttl time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := n.clock.Now()
-	e := entry{value, never}
+	e := entry{strings.Clone(value), never}
 	if ttl > 0 {
 		e.expires = later(now, ttl)
 	}
-	n.putLocked(key, e, now)
+	n.putLocked(strings.Clone(key), e, now)
 }
 
 // Delete removes key, whatever its value, and reports whether it existed. As on a Redis server,

@@ -34,7 +34,8 @@ func ParseSlice(elements []string) ([]Address, error) {
 			// Once the elements are joined, the rest of the comment would be read as addresses.
 			return nil, fmt.Errorf("%s: the address contains a #: remove the comment, or %w", elementPosition(i, len(elements)), ErrEncode)
 		}
-		escaped[i] = escapeCommas(element)
+		// The addresses keep substrings, and Join does not copy a single element.
+		escaped[i] = escapeCommas(strings.Clone(element))
 	}
 	addresses, err := parse(strings.Join(escaped, ","), false, len(elements))
 	if err != nil {
