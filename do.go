@@ -177,7 +177,7 @@ func (e *RunError) Error() string {
 	if e.Err != nil {
 		s += ": " + e.Err.Error()
 	}
-	if e.Lost != nil {
+	if e.Lost != nil && !strings.Contains(s, e.Lost.Error()) { // the function often returns the loss
 		s += ": " + e.Lost.Error()
 	}
 	return s
