@@ -126,6 +126,8 @@ func (s *sender) lookUpMaster(ctx context.Context) (master string, ok bool) {
 		return s.masterOf(dialed), true
 	case errors.Is(err, node.ErrConfig): // there is no single master any more; see masterDialer
 		return "", true
+	case ctx.Err() != nil: // go-redis may then return a Sentinel's error unwrapped
+		return "", false
 	default:
 		return refusingMaster(err)
 	}
@@ -144,7 +146,7 @@ func (s *sender) masterOf(dialed net.Conn) string {
 // once. go-redis wraps such an error if it concerns a Sentinel, but a timeout can concern either.
 func refusingMaster(err error) (master string, ok bool) {
 	failure, isUnwrapped := err.(*net.OpError) //nolint:errorlint // a wrapped error must not match
-	if !isUnwrapped || failure.Addr == nil || failure.Timeout() || errors.Is(err, context.Canceled) {
+	if !isUnwrapped || failure.Addr == nil || failure.Timeout() {
 		return "", false
 	}
 	return failure.Addr.String(), failure.Op == "dial"
