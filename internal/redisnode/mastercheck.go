@@ -61,11 +61,11 @@ func (c *conn) awaitsMasterLocked() bool {
 	return !c.check.running || time.Now().Before(c.check.waitUntil)
 }
 
-// startMasterCheck starts a check of the current connection if one is due.
-func (s *sender) startMasterCheck() {
+// checkOutdatedMaster starts a check if the last check is too old to rely on.
+func (s *sender) checkOutdatedMaster() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.conn != nil {
+	if s.conn != nil && s.conn.masterAgeLocked() >= maxMasterAge {
 		s.conn.startMasterCheckLocked()
 	}
 }

@@ -133,6 +133,7 @@ func TestWaiterLeavesAFormerMasterBetweenItsPolls(t *testing.T) {
 		waiter := queueBehindHolder(t, &g.fixture, "job")
 		g.master.Store(g.replica)
 		time.Sleep(maxMasterAge)
+		synctest.Wait()
 
 		require.Len(t, waiter, 1, "the waiter stays on the old master")
 		assert.Error(t, requireVote(t, node.VoteQueued, waiter).Err)
