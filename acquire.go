@@ -118,7 +118,7 @@ func (c *Client) beginAcquisition(ctx context.Context, op, name string, ttl time
 		c.nodes.Activity.Leave()
 		return a, a.newError().withContext(ctx)
 	case a.opts.WaitLimit > 0:
-		a.ctx, a.cancel = context.WithTimeout(ctx, a.opts.WaitLimit)
+		a.ctx, a.cancel = withWaitLimit(ctx, a.opts.WaitLimit)
 	}
 	return a, nil
 }
@@ -142,6 +142,17 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	a := acquisition{client: c, op: op, caller: ctx, ctx: ctx, opts: opts, terms: terms, timeout: timeout.ForLock(terms)}
 	a.setName(name)
 	return a, nil
+}
+
+// withWaitLimit is like context.WithTimeout, but its timer does not use ctx. A context's timer first
+// wakes the caller and then looks up a value in its parent, which a framework may be reusing by then.
+func withWaitLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	parent, cancelParent := context.WithCancel(ctx)
+	limited, cancel := context.WithTimeout(parent, limit)
+	return limited, func() {
+		cancel()
+		cancelParent()
+	}
 }
 
 // setName stores a copy of name, because requests, errors and the lock outlive the call, after which

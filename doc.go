@@ -42,9 +42,9 @@
 // A call copies the strings and slices that it keeps, so the caller may reuse their memory once the
 // call has returned, as Fiber and fasthttp do. The contents of go-redis options are not copied.
 //
-// The client keeps a call's context while the lock is held or a request is unanswered. Only a
-// [Trace], go-redis hooks and custom nodes then read its values. If the client has any of these, do
-// not pass a context that a framework will reuse, such as a *gin.Context.
+// The client keeps a call's context while the lock is held or a request is unanswered, so that a
+// [Trace], go-redis hooks and custom nodes can read its values. Avoid contexts that a framework
+// reuses, such as a *gin.Context.
 //
 // # Guarantees
 //

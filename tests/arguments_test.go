@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 	"unsafe"
@@ -278,5 +279,36 @@ func TestArgumentsAreNotSharedWithTraceEvents(t *testing.T) {
 		defer cancel()
 		l.checkRefusal(context.Canceled, c.client.Do(work, l.text(lockName), time.Minute, mustNotRun))
 		assert.Equal(t, []string{lockName, lockName, lockName}, names)
+	})
+}
+
+// A watchedContext calls onValue for each lookup of a value.
+type watchedContext struct {
+	context.Context
+	onValue func()
+}
+
+func (c *watchedContext) Value(key any) any {
+	c.onValue()
+	return c.Context.Value(key)
+}
+
+// fasthttp resets the values of its context when the handler returns.
+func TestNoLookupInTheContextOutlastsAWaitLimit(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		c.held(time.Hour)
+		limit := time.Now().Add(time.Second)
+		var delayed, returned atomic.Bool
+		watched := &watchedContext{t.Context(), func() {
+			if !time.Now().Before(limit) && !delayed.Swap(true) {
+				time.Sleep(time.Second) // lets the call return, unless this is its own goroutine
+			}
+			assert.False(t, returned.Load())
+		}}
+
+		_, err := c.client.Acquire(watched, lockName, time.Minute, redlock.WaitAtMost(time.Second))
+		returned.Store(true)
+		assert.ErrorIs(t, err, redlock.ErrHeld)
+		time.Sleep(time.Minute)
 	})
 }
