@@ -244,12 +244,12 @@ func listNames(names []string) string {
 // [NewFromClients].
 //
 // A nil result means that no key of this client blocks a lock, unless the lock was detached.
-// Only a minority of failed nodes, which get one more second, may still have keys. Otherwise
-// the error wraps:
+// Only a minority of failed nodes may still have keys, after a last try of up to a second. Such a
+// key can block its lock if further nodes fail. Otherwise the error wraps:
 //   - a [LeftError], if other locks are still held. Shutdown does not release them, because
 //     their work may still be running.
 //   - [ErrNoQuorum], if after ConnectTimeout too few nodes are known to be free of a key. A node
-//     that cannot vote does not count as free, even if it never had the key.
+//     that is known to have failed does not count as free, even if it never had the key.
 //   - the error of ctx, if ctx ended first, or the error of [Client.Close].
 //
 // If ctx descends from the context of a function of Do, Shutdown would wait for its own

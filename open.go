@@ -65,11 +65,13 @@ import (
 // check asks a Sentinel, dials the master (with TLS, including a handshake) and closes that
 // connection. A custom Dialer must return connections whose RemoteAddr identifies the server.
 //
-// If the last check is 2 s old, commands wait for a new check, by default for up to 400 ms. That
-// limit is eight times Options.NodeTimeout, but at most 1 s or one NodeTimeout, whichever is longer,
-// and at most half of ConnectTimeout. If the check fails or takes longer, commands go to the known
-// master, and do not wait again until a check has succeeded. A command can therefore reach a former
-// master for 2 s after the Sentinel in use has switched, and while no check succeeds in time.
+// If the last check is 2 s old, commands wait for a new check. The limit, 400 ms by default, is
+//
+//	min(8*NodeTimeout, max(NodeTimeout, time.Second), ConnectTimeout/2)
+//
+// If the check fails or takes longer, commands go to the known master, and do not wait again until a
+// check has succeeded. A command can therefore reach a former master for 2 s after a failover, and
+// while the Sentinel that go-redis has chosen does not answer in time.
 //
 // Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote.
 // Before a failover, however, the Sentinels accept any server at the master's address, and the node

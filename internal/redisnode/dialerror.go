@@ -33,8 +33,13 @@ func (s *sender) explainTimeoutLocked(timeout error) error {
 	if s.redial.dialErr == nil {
 		return timeout
 	}
+
+	step := "dial"
+	if IsSentinel(s.options) { // the error may be a bare timeout
+		step = "dial via Sentinel"
+	}
 	// The dial's error is not wrapped, because it is too old to classify this failure.
-	return fmt.Errorf("%w (last dial: %s)", timeout, s.redial.dialErr.Error())
+	return fmt.Errorf("%w (last %s: %s)", timeout, step, s.redial.dialErr.Error())
 }
 
 // awaitDialError waits briefly for a first dial that is about to time out. The caller that has started
