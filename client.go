@@ -245,7 +245,9 @@ func listNames(names []string) string {
 //
 // A nil result means that no key of this client blocks a lock, unless the lock was detached.
 // Only a minority of failed nodes may still have keys, after a last try of up to a second. Such a
-// key can block its lock if further nodes fail. Otherwise the error wraps:
+// key can block its lock if further nodes fail.
+//
+// The error wraps:
 //   - a [LeftError], if other locks are still held. Shutdown does not release them, because
 //     their work may still be running.
 //   - [ErrNoQuorum], if after ConnectTimeout too few nodes are known to be free of a key. A node
