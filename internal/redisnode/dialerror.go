@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Requests and Connect usually time out before the dial that they wait for, and only a Dialer's error
-// says which step hangs, such as a DNS lookup. Their errors therefore include that of the last dial.
+// Requests and Connect usually time out before the dial that they wait for. Only the Dialer's error
+// names the step that hangs, such as a DNS lookup, so each timeout includes the last dial's error.
 
 // dialErrorGrace is how long a Dialer may take to return its error after its deadline.
 const dialErrorGrace = 20 * time.Millisecond
@@ -18,10 +18,10 @@ type dialerError struct{ error }
 
 func (e dialerError) Unwrap() error { return e.error }
 
-// dialerErrorOf returns the Dialer's error in the error of a dial, or nil.
-func dialerErrorOf(err error) error {
+// lastDialError returns the Dialer's error if it caused the latest failure, and otherwise nil.
+func (r *redial) lastDialError() error {
 	var found dialerError
-	if errors.As(err, &found) {
+	if errors.As(r.failed, &found) {
 		return found.error
 	}
 	return nil
@@ -30,7 +30,8 @@ func dialerErrorOf(err error) error {
 // explainTimeoutLocked adds the likely cause to the error of a wait for a connection.
 func (s *sender) explainTimeoutLocked(timeout error) error {
 	timeout = s.provider.blameLocked(timeout)
-	if s.redial.dialErr == nil {
+	dialErr := s.redial.lastDialError()
+	if dialErr == nil {
 		return timeout
 	}
 
@@ -39,7 +40,7 @@ func (s *sender) explainTimeoutLocked(timeout error) error {
 		step = "dial via Sentinel"
 	}
 	// The dial's error is not wrapped, because it is too old to classify this failure.
-	return fmt.Errorf("%w (last %s: %s)", timeout, step, s.redial.dialErr.Error())
+	return fmt.Errorf("%w (last %s: %s)", timeout, step, dialErr.Error())
 }
 
 // awaitDialError waits briefly for a first dial that is about to time out. The caller that has started

@@ -29,7 +29,6 @@ type redial struct {
 	known  bool       // a dial has succeeded at least once
 
 	failed  error         // why the last dial failed or the last connection ended, if known
-	dialErr error         // the Dialer's error, if that is why the last dial failed
 	replied bool          // failed is an error reply, which an immediate retry would get again
 	until   time.Time     // end of the backoff, during which requests fail and start no dial
 	soonest time.Time     // earliest start of any dial, even for Connect
@@ -113,7 +112,6 @@ func (r *redial) dialSucceeded(took time.Duration) {
 // dialFailed records a failed dial.
 func (r *redial) dialFailed(err error, now time.Time) {
 	r.backOff(err, now, maxRedial)
-	r.dialErr = dialerErrorOf(err)
 	r.silentAt = time.Time{}
 	if isTimeout(err) || errors.Is(err, errNotConnected) {
 		r.silentAt = now

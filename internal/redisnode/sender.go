@@ -177,7 +177,7 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 
 // dialTimeoutLocked returns the error of a request that timed out without a connection.
 func (s *sender) dialTimeoutLocked(now time.Time) error {
-	if s.redial.latest == nil || s.redial.dialErr != nil { // that error says more than a duration
+	if s.redial.latest == nil || s.redial.lastDialError() != nil { // explainTimeoutLocked adds that error instead
 		return node.ErrTimeout
 	}
 	since := now.Sub(s.redial.latest.since).Round(time.Millisecond)
