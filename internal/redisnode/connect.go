@@ -150,13 +150,15 @@ func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err
 // verifyLocked starts the checks that an idle connection needs, and reports whether there is nothing
 // to wait for. A reply since began makes a PING unnecessary.
 func (c *conn) verifyLocked(began time.Time) bool {
+	awaitsMaster := c.awaitsMasterLocked() // read first, as in nextBatchLocked
 	c.startMasterCheckLocked()
+
 	if !c.heard.After(began) && !c.isAliveLocked() {
 		c.ping = max(c.ping, pingWanted)
 		c.wakeWriter()
 		return false
 	}
-	return !c.awaitsMasterLocked()
+	return !awaitsMaster
 }
 
 // dialLocked returns the latest dial if it is younger than maxAge, or starts another.

@@ -69,6 +69,7 @@ func (c *conn) startWriteLocked(now time.Time) (batch []byte, withdrawn []result
 // to batch. It also returns the requests that turned out to be withdrawn.
 func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn []result) {
 	s := c.sender
+	awaitsMaster := c.awaitsMasterLocked() // read first, so that a wait always has a check to end it
 	if s.queue.len() > 0 {
 		c.startMasterCheckLocked()
 	}
@@ -105,7 +106,7 @@ func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn
 		batch = c.appendLoadsLocked(batch, now)
 	}
 	// The server may be a former master. checkMaster wakes the writer when the wait ends.
-	if c.awaitsMasterLocked() {
+	if awaitsMaster {
 		return batch, nil
 	}
 	batch, withdrawn = c.appendQueuedLocked(batch, extensionsOnly, now)
