@@ -57,7 +57,8 @@ func TestTheLockIsReleasedAfterAnOutageAtTheEndOfTheJob(t *testing.T) {
 }
 
 // endJobAfterASecondFailure starts a job while node 0 is down, kills node 1, and ends the job. The key
-// on node 1 blocks the lock for as long as node 0 stays down.
+// on node 1 blocks the lock for as long as node 0 stays down. The command must notice the second
+// failure within a second, so only soak tests may call this function.
 func endJobAfterASecondFailure(t *testing.T) *call {
 	t.Helper()
 	masters := fleet(process.Nodes(t, 3, process.Config{AppendOnly: true}))
@@ -68,8 +69,8 @@ func endJobAfterASecondFailure(t *testing.T) *call {
 	return c
 }
 
-func TestTheLockIsReleasedOnANodeThatReturnsWhileAnotherStaysDown(t *testing.T) {
-	t.Parallel()
+func TestSoakTheLockIsReleasedOnANodeThatReturnsWhileAnotherStaysDown(t *testing.T) {
+	soak.Only(t)
 	c := endJobAfterASecondFailure(t)
 	time.Sleep(2500 * time.Millisecond) // the outage, which outlasts the second that a hurried exit allows
 	require.NoError(t, c.masters[1].Restart(true))
@@ -79,8 +80,8 @@ func TestTheLockIsReleasedOnANodeThatReturnsWhileAnotherStaysDown(t *testing.T) 
 	assert.Zero(t, c.masters[1:].holds(t, "lock"))
 }
 
-func TestAKeyThatBlocksTheLockOnOneNodeCausesAWarning(t *testing.T) {
-	t.Parallel()
+func TestSoakAKeyThatBlocksTheLockOnOneNodeCausesAWarning(t *testing.T) {
+	soak.Only(t)
 	c := endJobAfterASecondFailure(t)
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 
