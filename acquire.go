@@ -31,7 +31,7 @@ type acquisition struct {
 	ctx     context.Context    // the caller's context, limited by WaitLimit
 	cancel  context.CancelFunc // cancels ctx; may be nil
 	key     string             // see setName
-	name    string             // the end of key
+	name    string             // key without KeyPrefix
 	opts    *Options
 	terms   lease.Terms
 	timeout time.Duration // for each of the lock's commands

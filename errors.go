@@ -132,8 +132,8 @@ type endError struct {
 func (e *endError) Error() string {
 	reason := e.class.Error()
 	for _, cause := range e.causes {
-		// The round that has found a loss is the last cause. Its message would repeat the name and the
-		// class, so it is shown with the whole reason instead.
+		// A QuorumError of the same class is always the last cause, and already names the lock and
+		// the class. Print only that error, with the earlier causes added to its class.
 		if round := new(QuorumError); errors.As(cause, &round) && errors.Is(round.Class, e.class) {
 			shown := *round
 			shown.Class = errors.New(reason)

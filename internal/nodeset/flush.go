@@ -14,8 +14,8 @@ import (
 const minorityGrace = time.Second
 
 // Flush repeats the delete of every cleanup task, reconnecting if necessary, until no lock is
-// blocked. It takes at most ConnectTimeout. It returns the keys, sorted, that may remain on nodes
-// without which nobody can acquire them.
+// blocked. It takes at most ConnectTimeout. It returns the sorted keys that may still block their
+// locks; see blockedKeys.
 //
 // Once no lock is blocked, each remaining node gets one last try, because the outage may have ended
 // for that node too. A dead minority therefore delays Flush only as long as that try takes.

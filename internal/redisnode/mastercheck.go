@@ -114,7 +114,7 @@ func (c *conn) wakeMasterWaiters() {
 	c.wakeWriter()
 }
 
-// lookUpMaster returns the address of the master that a Sentinel names, and whether it has found out.
+// lookUpMaster returns the address of the master that a Sentinel names, or false if it is unknown.
 func (s *sender) lookUpMaster(ctx context.Context) (master string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.ConnectTimeout)
 	defer cancel()
@@ -142,8 +142,8 @@ func (s *sender) masterOf(dialed net.Conn) string {
 	return fmt.Sprint(dialed.RemoteAddr())
 }
 
-// refusingMaster returns the address in a Dialer's error if the dial of the master has failed at
-// once. go-redis wraps such an error if it concerns a Sentinel, but a timeout can concern either.
+// refusingMaster returns the address in a Dialer's error if the master has refused the connection.
+// go-redis wraps a Sentinel's refusal, but not always its timeout, so timeouts identify no master.
 func refusingMaster(err error) (master string, ok bool) {
 	failure, isUnwrapped := err.(*net.OpError) //nolint:errorlint // a wrapped error must not match
 	if !isUnwrapped || failure.Addr == nil || failure.Timeout() {

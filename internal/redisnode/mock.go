@@ -22,8 +22,8 @@ func refuseMock(context.Context, string, string) (net.Conn, error) { return nil,
 
 // isMock reports whether opt or client, which may be nil, comes from a mock.
 func isMock(opt *redis.Options, client *redis.Client) bool {
-	// redis.NewClient sets the processor, and turns a MaxRetries of -1 into 0. With a lower value, the
-	// client never sends a command.
+	// A client whose MaxRetries is below -1 never sends a command. PushNotificationProcessor, which
+	// redis.NewClient sets, distinguishes a client's options from plain options.
 	if opt.PushNotificationProcessor != nil && opt.MaxRetries < -1 {
 		return true
 	}
@@ -34,7 +34,7 @@ func isMock(opt *redis.Options, client *redis.Client) bool {
 // go-redis v9.24, which turns every negative MaxRetries into 0.
 //
 // go-redis does not export its hooks. The result is false unless they are stored as in v9.24, in
-// the field slice behind the field state, which is an *atomic.Pointer.
+// client.state.Load().slice.
 func hasMockHook(client *redis.Client) bool {
 	defer func() { _ = recover() }() // reflect panics on any other layout
 
