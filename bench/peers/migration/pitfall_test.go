@@ -1,6 +1,9 @@
 package migration_test
 
 import (
+	"context"
+	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/sentinel"
 )
 
 func TestGoingFromOneNodeStraightToThreeGivesTwoHolders(t *testing.T) {
@@ -81,6 +85,149 @@ func TestOldClientsIgnoreTheRestartGuard(t *testing.T) {
 			require.ErrorIs(t, err, redlock.ErrRestarted)
 			_, err = old.open(t, servers).wait(ctx, "job")
 			require.NoError(t, err, "want a second holder")
+		})
+	}
+}
+
+// redisClient returns a go-redis client with long timeouts, which is closed when the test ends.
+func redisClient(t *testing.T, opt *redis.Options) *redis.Client {
+	longTimeouts(opt)
+	rdb := redis.NewClient(opt)
+	t.Cleanup(func() { _ = rdb.Close() })
+	return rdb
+}
+
+// migrate returns the redlock client that replaces an old library on rdb.
+func migrate(t *testing.T, rdb redis.UniversalClient) *redlock.Client {
+	t.Helper()
+	locks, err := redlock.NewFromUniversal([]redis.UniversalClient{rdb}, &redlock.Options{NodeTimeout: timeout, ConnectTimeout: timeout})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = locks.Close() })
+	return locks
+}
+
+func TestTryAcquireAllGivesUpLikeObtainMulti(t *testing.T) {
+	ctx, server := testContext(t), process.Nodes(t, 1, process.Config{})[0]
+	rdb := redisClient(t, &redis.Options{Addr: server.Addr()})
+	_, err := redislock.Obtain(ctx, rdb, "a", ttl, nil)
+	require.NoError(t, err)
+
+	_, err = redislock.New(rdb).ObtainMulti(ctx, []string{"a", "b"}, ttl, nil)
+	require.ErrorIs(t, err, redislock.ErrNotObtained)
+	_, err = migrate(t, rdb).TryAcquireAll(ctx, []string{"a", "b"}, ttl)
+	require.ErrorIs(t, err, redlock.ErrHeld)
+	require.NoError(t, ctx.Err())
+}
+
+func TestLookHasTheStoredValueAndTokenDoesNot(t *testing.T) {
+	ctx, server := testContext(t), process.Nodes(t, 1, process.Config{})[0]
+	rdb := redisClient(t, &redis.Options{Addr: server.Addr()})
+	locks := migrate(t, rdb)
+	held, err := locks.TryAcquire(ctx, "job", ttl)
+	require.NoError(t, err)
+
+	look, err := locks.Look(ctx, "job")
+	require.NoError(t, err)
+	stored := rdb.Get(ctx, "job").Val()
+	require.Equal(t, stored, look.Holdings[0].Value)
+	require.NotEqual(t, stored, held.Token())
+}
+
+func TestOnlyACredentialsProviderFollowsARotatedPassword(t *testing.T) {
+	ctx, servers := testContext(t), process.Nodes(t, 1, process.Config{})
+	var password atomic.Value
+	password.Store("old")
+	provider := func() (string, string) { return "app", password.Load().(string) }
+	fixed := migrate(t, redisClient(t, &redis.Options{Addr: servers[0].Addr(), Username: "app", Password: "old"}))
+	provided := migrate(t, redisClient(t, &redis.Options{Addr: servers[0].Addr(), CredentialsProvider: provider}))
+
+	onEach(t, servers, "ACL", "SETUSER", "app", "on", ">new", "~*", "&*", "+@all")
+	password.Store("new")
+
+	_, err := fixed.TryAcquire(ctx, "job", ttl)
+	require.ErrorContains(t, err, "WRONGPASS")
+	_, err = provided.TryAcquire(ctx, "job", ttl)
+	require.NoError(t, err)
+}
+
+// A redirectHook sends every dial to addr, and counts the commands that it sees.
+type redirectHook struct {
+	addr     string
+	commands atomic.Int32
+}
+
+func (h *redirectHook) DialHook(next redis.DialHook) redis.DialHook {
+	return func(ctx context.Context, network, _ string) (net.Conn, error) { return next(ctx, network, h.addr) }
+}
+
+func (h *redirectHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		h.commands.Add(1)
+		return next(ctx, cmd)
+	}
+}
+
+func (*redirectHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func TestAHookThatIsAddedLaterSeesNoLockCommands(t *testing.T) {
+	ctx, server := testContext(t), process.Nodes(t, 1, process.Config{})[0]
+	rdb := redisClient(t, &redis.Options{Addr: server.Addr()})
+	early, late := &redirectHook{addr: server.Addr()}, &redirectHook{addr: server.Addr()}
+	rdb.AddHook(early)
+	locks := migrate(t, rdb)
+	rdb.AddHook(late)
+
+	require.NoError(t, locks.TryDo(ctx, "job", ttl, func(context.Context, *redlock.Lock) error { return nil }))
+	require.Eventually(t, func() bool { return early.commands.Load() >= 2 }, timeout, time.Millisecond)
+	require.NoError(t, locks.Shutdown(ctx))
+	require.Zero(t, late.commands.Load())
+}
+
+func TestARedirectingDialHookGivesTwoHoldersButADialerDoesNot(t *testing.T) {
+	ctx, servers := testContext(t), process.Nodes(t, 2, process.Config{})
+	hook := &redirectHook{addr: servers[1].Addr()}
+	hooked := redisClient(t, &redis.Options{Addr: servers[0].Addr()})
+	hooked.AddHook(hook)
+	_, err := redislock.Obtain(ctx, hooked, "job", ttl, nil)
+	require.NoError(t, err)
+
+	withDialer := redisClient(t, &redis.Options{Addr: servers[0].Addr(), Dialer: hook.DialHook(new(net.Dialer).DialContext)})
+	_, err = migrate(t, withDialer).TryAcquire(ctx, "job", ttl)
+	require.ErrorIs(t, err, redlock.ErrHeld)
+	_, err = migrate(t, hooked).TryAcquire(ctx, "job", ttl)
+	require.NoError(t, err, "want a second holder")
+}
+
+func TestReplicaOnlyWithAWritableReplicaGivesTwoHolders(t *testing.T) {
+	ctx, group := testContext(t), sentinel.Start(t, process.Config{Args: []string{"--replica-read-only", "no"}})
+	opt := group.Options()
+	opt.ReplicaOnly = true
+	replica := redis.NewFailoverClient(opt)
+	t.Cleanup(func() { _ = replica.Close() })
+	_, err := migrate(t, replica).TryAcquire(ctx, "job", ttl)
+	require.NoError(t, err)
+
+	master := redisClient(t, &redis.Options{Addr: group.Master.Addr()})
+	_, err = redislock.Obtain(ctx, master, "job", ttl, nil)
+	require.NoError(t, err, "want a second holder")
+}
+
+func TestAnOutageIsErrNoQuorumAndNotANetError(t *testing.T) {
+	for name, stop := range map[string]func(*process.Server) error{"killed": (*process.Server).Kill, "hung": (*process.Server).Pause} {
+		t.Run(name, func(t *testing.T) {
+			ctx, server := testContext(t), process.Nodes(t, 1, process.Config{})[0]
+			locks, err := redlock.Open([]string{server.Addr()}, &redlock.Options{ConnectTimeout: timeout})
+			require.NoError(t, err)
+			defer locks.Close()
+			require.NoError(t, locks.Connect(ctx))
+			require.NoError(t, stop(server))
+
+			_, err = locks.TryAcquire(ctx, "job", ttl)
+			require.ErrorIs(t, err, redlock.ErrNoQuorum)
+			require.NotErrorAs(t, err, new(net.Error))
+			require.NotContains(t, err.Error(), "i/o timeout")
 		})
 	}
 }
