@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/retry"
 	"github.com/quorumlock/redlock/node"
 )
@@ -34,7 +35,7 @@ type acquisition struct {
 	name    string             // key without KeyPrefix
 	opts    *Options
 	terms   lease.Terms
-	timeout time.Duration // for each of the lock's commands
+	timeout lease.Timeout
 
 	id    uint64 // see AcquireStartInfo.Call
 	retry *retry.Loop
@@ -139,7 +140,7 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 		return acquisition{}, err
 	}
 
-	a := acquisition{client: c, op: op, caller: ctx, ctx: ctx, opts: opts, terms: terms, timeout: timeout.ForLock(terms)}
+	a := acquisition{client: c, op: op, caller: ctx, ctx: ctx, opts: opts, terms: terms, timeout: timeout}
 	a.setName(name)
 	return a, nil
 }
@@ -175,6 +176,9 @@ func (a *acquisition) end() {
 // runWith makes the attempts that policy allows, and reports them to the trace.
 func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 	a.id, a.dropped = calls.Add(1), false
+	if a.timeout.OneNodeRule() {
+		policy.IsBrief = redisnode.IsBrief
+	}
 	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, a.id, a.keySpec(), policy)
 	if a.latest != nil {
 		a.retry.Follow(a.latest.Load())
@@ -185,7 +189,8 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 func (a *acquisition) keySpec() lockkey.Spec {
 	return lockkey.Spec{
 		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.key,
-		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.timeout, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
+		Owner: a.opts.Owner, Terms: a.terms, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
+		NodeTimeout: a.timeout.ForLock(a.terms), OneNodeRule: a.timeout.OneNodeRule(),
 	}
 }
 

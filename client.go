@@ -31,6 +31,8 @@ import (
 //
 //   - If a command times out, the node loses that vote. The client reconnects only if the node
 //     stays silent for another 500 ms.
+//   - With one node and the default [Options].NodeTimeout, a slow reply starts a second dial. The
+//     connection that answers first stays.
 //   - The client reconnects after READONLY, MASTERDOWN, NOAUTH or a malformed reply, and after MOVED
 //     unless the node is a Cluster.
 //   - After NOPERM, a client that may have logged in as a named user reconnects at most every 10 s,

@@ -17,7 +17,7 @@ import (
 // expires. Nodes that are missing the key then get it again.
 //
 // If the error wraps [ErrNoQuorum] or the error of ctx, the lock is unchanged and Extend can
-// be retried. If it wraps [ErrLost] or [ErrReleased], the lock is no longer held. An invalid
+// be retried. But if it wraps [ErrLost] or [ErrReleased], the lock is no longer held. An invalid
 // ttl gives [ErrInvalid]. Concurrent extensions of one lock run one after the other.
 //
 // If ctx ends during an outage that the client knows of, the error also wraps ErrNoQuorum.
@@ -49,7 +49,7 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 // explainMargin adds the reason to the error of an extension that has come within StopMargin. The key
 // still exists then, so the loss would otherwise look like a mistake.
 func (l *Lock) explainMargin(err error) error {
-	if !errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) {
+	if !errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) || errors.Is(err, ErrNoQuorum) && l.key.OneNodeRule() {
 		return err
 	}
 	now := l.now()
@@ -83,6 +83,10 @@ func (l *Lock) leaveExtenders() {
 
 // extend runs one extension. The caller holds the semaphore.
 func (l *Lock) extend(ctx context.Context, terms lease.Terms, automatic bool) error {
+	return repeat(ctx, l.timeout(), func() error { return l.tryExtend(ctx, terms, automatic) })
+}
+
+func (l *Lock) tryExtend(ctx context.Context, terms lease.Terms, automatic bool) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
@@ -90,7 +94,7 @@ func (l *Lock) extend(ctx context.Context, terms lease.Terms, automatic bool) er
 	if automatic && nodes.IsIdle() {
 		// A PING before each renewal would double the cost of a lone job. If the connections turn
 		// out to be dead, the renewal is repeated on new connections.
-		if err := l.extendOnNodes(ctx, terms, 0); !errors.Is(err, ErrNoQuorum) {
+		if err := l.extendOnNodes(ctx, terms, automatic, 0); !errors.Is(err, ErrNoQuorum) {
 			return err
 		}
 	}
@@ -98,11 +102,11 @@ func (l *Lock) extend(ctx context.Context, terms lease.Terms, automatic bool) er
 	if err != nil {
 		return l.extendInterrupted(ctx, err)
 	}
-	return l.extendOnNodes(ctx, terms, connectWait)
+	return l.extendOnNodes(ctx, terms, automatic, connectWait)
 }
 
 // extendOnNodes runs one round. connectWait is the time spent connecting without success.
-func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait time.Duration) error {
+func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, automatic bool, connectWait time.Duration) error {
 	start := l.now()
 	if err := l.check(start); err != nil {
 		return err
@@ -114,7 +118,12 @@ func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait
 	if err := l.recordRequest(terms, start); err != nil {
 		return err
 	}
-	timeout := lease.Timeout{Node: l.opts.NodeTimeout, Reply: l.key.Timeout()}.ForExtension(l.state().LostAt - start)
+
+	left := l.state().LostAt - start
+	timeout := l.timeout().Within(left)
+	if automatic {
+		timeout = l.timeout().ForRenewal(left, l.client.latency())
+	}
 	extension := l.key.Extend(terms, timeout)
 	found := extension.Wait(ctx)
 	if found.Err != nil {
@@ -123,7 +132,7 @@ func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait
 
 	now := l.now()
 	if err := l.check(now); err != nil {
-		return err // late votes must not revive the lock
+		return l.explainLateFailure(err, found, connectWait) // late votes must not revive the lock
 	}
 	if found.Verdict != lockkey.Held {
 		return l.extendFailed(found, connectWait)
@@ -131,6 +140,14 @@ func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait
 	l.prolong(terms, start, now)
 	extension.Repair()
 	return l.Err()
+}
+
+// explainLateFailure adds the node's error to the loss of a lock whose only node has used up the time.
+func (l *Lock) explainLateFailure(ended error, found lockkey.Finding, connectWait time.Duration) error {
+	if !l.key.OneNodeRule() || found.Verdict != lockkey.Unknown || !errors.Is(ended, ErrLost) {
+		return ended
+	}
+	return l.endError(ErrLost, l.client.noQuorumError(node.OpExtend, l.Name(), found.Replies(), connectWait))
 }
 
 // recordRequest records that an extension is about to be sent, unless the lock has ended.
@@ -298,6 +315,7 @@ func (l *Lock) renew() {
 	if !ok {
 		return
 	}
+	began := l.now()
 	err := l.tracedExtend(l.key.Context(), renewal.Terms, true)
 
 	now := l.now()
@@ -307,10 +325,14 @@ func (l *Lock) renew() {
 		return
 	}
 	terms, _ := l.opts.terms(l.lease.TTL) // checked when that TTL was requested
+	var spent time.Duration
+	if l.key.OneNodeRule() { // a long wait for the node must not postpone the next renewal
+		spent = now - began
+	}
 	if err != nil {
-		l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))
+		l.scheduleRenewalLocked(now, max(k.Failed(&l.lease, terms, now)-spent, 0))
 	} else if delay, ok := k.Succeeded(renewal, terms); ok {
-		l.scheduleRenewalLocked(now, delay)
+		l.scheduleRenewalLocked(now, max(delay-spent, 0))
 	}
 }
 

@@ -48,6 +48,10 @@ func (c *Client) RaiseFence(ctx context.Context, name string, above int64) error
 	}
 
 	name = strings.Clone(name) // the requests and the error outlive the call
+	return repeat(ctx, c.timeout, func() error { return c.raiseFence(ctx, name, above) })
+}
+
+func (c *Client) raiseFence(ctx context.Context, name string, above int64) error {
 	connectWait, err := c.connectFor(ctx, node.OpRaise, name)
 	if err != nil {
 		return err

@@ -63,7 +63,7 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	}
 
 	name = strings.Clone(name) // the requests and the results outlive the call
-	replies, err := c.readAll(ctx, name, c.timeout.Reply)
+	replies, err := c.readAll(ctx, name, c.timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,15 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 }
 
 // readAll reads the named lock's key on all nodes. It fails unless a quorum answers.
-func (c *Client) readAll(ctx context.Context, name string, timeout time.Duration) (nodeset.Complete, error) {
+func (c *Client) readAll(ctx context.Context, name string, timeout lease.Timeout) (replies nodeset.Complete, err error) {
+	err = repeat(ctx, timeout, func() (err error) {
+		replies, err = c.tryReadAll(ctx, name, timeout.Reply)
+		return err
+	})
+	return replies, err
+}
+
+func (c *Client) tryReadAll(ctx context.Context, name string, timeout time.Duration) (nodeset.Complete, error) {
 	connectWait, err := c.connectFor(ctx, node.OpLook, name)
 	if err != nil {
 		return nil, err
@@ -236,7 +244,7 @@ func (c *Client) Ping(ctx context.Context) error {
 	if !c.valid() {
 		return errInvalidClient
 	}
-	err := c.ping(ctx)
+	err := repeat(ctx, c.timeout, func() error { return c.ping(ctx) })
 	if failure := new(QuorumError); errors.As(err, &failure) {
 		failure.Op = "ping"
 	}
@@ -255,7 +263,7 @@ func (c *Client) ping(ctx context.Context) error {
 	votes := lockkey.New(&lockkey.Spec{
 		Env:     &lockkey.Env{Nodes: c.nodes, Counters: c.keys.Counters, Hooks: untraced},
 		Context: ctx, Key: c.opts.key(pingPrefix + token.New("").Token()), Owner: c.opts.Owner,
-		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.timeout.Reply,
+		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.timeout.Reply, OneNodeRule: c.timeout.OneNodeRule(),
 	}).Set(ctx)
 	switch {
 	case votes.Err != nil:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/retry"
 	"github.com/quorumlock/redlock/node"
@@ -141,10 +142,10 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 	follower := retry.NewFollower(&c.keys, opts.key(name), opts.retryPolicy(true), timeout.Reply)
 	var last *leaderState
 	for replies := nodeset.Complete(nil); ; replies = follower.Wait(ctx) {
-		state := c.readLeader(ctx, name, timeout.Reply, replies)
+		state := c.readLeader(ctx, name, timeout, replies)
 		if state.owner == "" && state.differsFrom(last) {
 			follower.AwaitHandover(ctx)
-			state = c.readLeader(ctx, name, timeout.Reply, nil)
+			state = c.readLeader(ctx, name, timeout, nil)
 		}
 		follower.Observe(state.replies)
 		if ctx.Err() != nil || c.nodes.Activity.IsDraining() {
@@ -158,7 +159,7 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 }
 
 // readLeader returns the state that replies show. If replies is nil, it first reads all nodes.
-func (c *Client) readLeader(ctx context.Context, name string, timeout time.Duration, replies nodeset.Complete) leaderState {
+func (c *Client) readLeader(ctx context.Context, name string, timeout lease.Timeout, replies nodeset.Complete) leaderState {
 	s := leaderState{replies: replies}
 	if replies == nil {
 		s.replies, s.err = c.readAll(ctx, name, timeout)

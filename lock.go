@@ -78,9 +78,6 @@ func invalidLock(method string) error {
 
 func (l *Lock) now() time.Duration { return l.client.nodes.Now() }
 
-// abandon releases a lock under which no work has run, so MinHold does not apply.
-func (l *Lock) abandon(ctx context.Context) error { return l.releaseWith(ctx, 0) }
-
 // state returns a copy of the lock's timeline.
 func (l *Lock) state() lease.State {
 	l.mu.Lock()

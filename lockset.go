@@ -113,7 +113,9 @@ func (s *LockSet) Release(ctx context.Context) error {
 	activity := &s.locks[0].client.nodes.Activity
 	activity.Enter() // Shutdown must also wait for the releases that have not started
 	defer activity.Leave()
-	errs := inParallel(s.locks, func(l *Lock) error { return l.releaseWith(ctx, s.fromCompletion(l, s.minHold)) })
+	limit, cancel := withGrace(ctx, s.locks[0].timeout(), releaseGrace)
+	defer cancel()
+	errs := inParallel(s.locks, func(l *Lock) error { return l.releaseWith(ctx, limit, s.fromCompletion(l, s.minHold)) })
 	first := errs[0]
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrReleased) }); len(errs) == 0 {
 		return first

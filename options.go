@@ -43,11 +43,10 @@ type Options struct {
 	// reply waits inside this process, which [MaxLocalDelay] limits instead.
 	// At least 1 ms. Default 50 ms.
 	//
-	// If it is zero and the client has only one node, that node may take longer: an eighth of
-	// the TTL with which a lock was acquired, between 50 ms and 1 s, and 1 s for commands that
-	// belong to no lock. In the last second before a lock is lost, the timeout is 50 ms again,
-	// to leave time for replacing a dead connection. TTLs below 1.9 s always use 50 ms. So do the
-	// delays that depend on NodeTimeout, such as the delay of [SkipHeld].
+	// If it is zero and the client has only one node, a call waits for a reply as long as the lock
+	// could still be used, up to 3 s. After a broken connection or an error such as LOADING, it tries
+	// three more times, 50 ms apart. Any explicit value turns both off. Delays that depend on
+	// NodeTimeout, such as the delay of [SkipHeld], still use 50 ms. See docs/connections.md.
 	NodeTimeout time.Duration
 
 	// ConnectTimeout limits making a connection, including TLS and authentication. It also

@@ -15,6 +15,9 @@ type releaseCall struct {
 	err  error
 }
 
+// releaseGrace is how long a release waits for a client's only node after its context has ended.
+const releaseGrace = time.Second
+
 var errEnded = errors.New("it had ended before the release")
 
 // Release gives up the lock and deletes its key on every node. It returns as soon as a quorum
@@ -22,11 +25,13 @@ var errEnded = errors.New("it had ended before the release")
 // result, the lock is no longer held. If [Options].MinHold has not passed, a marker replaces
 // the key.
 //
-// The deletes are sent even if ctx has ended. ctx limits only the wait for connections.
+// The deletes are sent even if ctx has ended. ctx limits the wait for connections. With one node and
+// the default [Options].NodeTimeout, Release also waits at most 1 s for the reply after ctx has ended.
 //
 // The error wraps:
 //   - [ErrLost] if the validity had ended, or the nodes had lost the key. Another holder may
-//     have run. A release within StopMargin is in time.
+//     have run. A release within StopMargin is in time. A release that is repeated after a failure
+//     does not report a missing key, because its earlier delete may have removed that key.
 //   - [ErrNoQuorum] if too few nodes confirmed. The client keeps trying in the background,
 //     and [Client.Shutdown] waits for that. Release can be called again, but do not loop
 //     until it succeeds: if writes of the key were lost, it may never be confirmed.
@@ -36,37 +41,43 @@ func (l *Lock) Release(ctx context.Context) error {
 	if !l.valid() {
 		return invalidLock("Release")
 	}
-	return l.releaseWith(ctx, l.opts.MinHold)
+	limit, cancel := withGrace(ctx, l.timeout(), releaseGrace)
+	defer cancel()
+	return l.releaseWith(ctx, limit, l.opts.MinHold)
 }
 
-// releaseWith is Release with the given minimum hold.
-func (l *Lock) releaseWith(ctx context.Context, minHold time.Duration) error {
+// abandon releases a lock under which no work has run, so MinHold does not apply. The call that has
+// acquired the lock must keep its time limit, so abandon hardly waits once ctx has ended.
+func (l *Lock) abandon(ctx context.Context) error {
+	limit, cancel := withGrace(ctx, l.timeout(), l.opts.NodeTimeout)
+	defer cancel()
+	return l.releaseWith(ctx, limit, 0)
+}
+
+// releaseWith is Release with the given minimum hold. It waits for replies until limit ends.
+func (l *Lock) releaseWith(ctx, limit context.Context, minHold time.Duration) error {
 	// Enter before the lock stops being held, so that Shutdown sees one or the other.
 	l.client.nodes.Activity.Enter()
 	defer l.client.nodes.Activity.Leave()
 	hook := l.opts.Trace.Released
 	if hook == nil {
-		return l.releaseOnce(ctx, minHold)
+		return l.releaseOnce(ctx, limit, minHold)
 	}
 	began := time.Now()
-	err := l.releaseOnce(ctx, minHold)
+	err := l.releaseOnce(ctx, limit, minHold)
 	hook(ctx, ReleasedInfo{LockInfo: l.info(), Elapsed: time.Since(began), Err: err})
 	return err
 }
 
 // releaseOnce releases the lock, or shares the result of another call that does or did.
-func (l *Lock) releaseOnce(ctx context.Context, minHold time.Duration) error {
+func (l *Lock) releaseOnce(ctx, limit context.Context, minHold time.Duration) error {
 	now := l.now()
 	_ = l.check(now) // an expired lock is lost, not released
 
 	l.mu.Lock()
 	if other := l.release; other != nil {
 		l.mu.Unlock()
-		<-other.done
-		if other.err == nil {
-			return l.endError(ErrReleased)
-		}
-		return other.err
+		return l.awaitRelease(ctx, limit, other)
 	}
 	call := &releaseCall{done: make(chan struct{})}
 	l.release = call
@@ -77,7 +88,7 @@ func (l *Lock) releaseOnce(ctx context.Context, minHold time.Duration) error {
 	l.stopDelayingShutdownLocked() // this call deletes the keys now
 	_ = l.endAndUnlock(ErrReleased)
 
-	call.err = l.deleteKey(ctx, minHold, late)
+	call.err = repeatUntil(ctx, limit, l.timeout(), func() error { return l.deleteKey(ctx, limit, minHold, late) })
 	if errors.Is(call.err, ErrNoQuorum) { // the next call tries again
 		l.mu.Lock()
 		l.release = nil
@@ -87,8 +98,21 @@ func (l *Lock) releaseOnce(ctx context.Context, minHold time.Duration) error {
 	return call.err
 }
 
+// awaitRelease returns the result of a call that has found another release.
+func (l *Lock) awaitRelease(ctx, limit context.Context, other *releaseCall) error {
+	select {
+	case <-other.done:
+	case <-limit.Done():
+		return l.client.noQuorumError(node.OpRelease, l.Name(), nil, 0).withContext(ctx)
+	}
+	if other.err == nil {
+		return l.endError(ErrReleased)
+	}
+	return other.err
+}
+
 // deleteKey deletes the key of a lock that has ended. late means that it was lost first.
-func (l *Lock) deleteKey(ctx context.Context, minHold time.Duration, late bool) error {
+func (l *Lock) deleteKey(ctx, limit context.Context, minHold time.Duration, late bool) error {
 	nodes, state := l.client.nodes, l.state()
 	if nodes.Activity.IsClosed() {
 		return l.endError(ErrClosed)
@@ -102,20 +126,30 @@ func (l *Lock) deleteKey(ctx context.Context, minHold time.Duration, late bool) 
 	l.place.NoteInterruption(ctx)
 	now := l.now()
 	release := l.sendRelease(state.MarkerTTL(minHold, now), late)
-	found := release.Wait()
+	found := release.Wait(limit)
 	l.client.scheduler.Released(l.key.Path(), release, now-state.Since)
 	switch {
-	case found.Err != nil:
+	case found.Err != nil && nodes.Activity.IsClosed():
 		return l.endError(ErrClosed)
 	case !late && found.Verdict == lockkey.Held:
 		return nil
 	}
-	err := l.client.noQuorumError(node.OpRelease, l.Name(), found.Replies(), connectWait)
-	if late || found.Verdict == lockkey.Lost {
+	err := l.client.releaseError(ctx, l.Name(), found, connectWait)
+	if late {
+		err.Class = ErrLost
+		return l.endError(ErrLost, errEnded, err)
+	}
+	return err
+}
+
+// releaseError describes a release that was not confirmed, or that has found the lock lost.
+func (c *Client) releaseError(ctx context.Context, name string, found lockkey.Finding, connectWait time.Duration) *QuorumError {
+	err := c.noQuorumError(node.OpRelease, name, found.Replies(), connectWait)
+	if found.Verdict == lockkey.Lost {
 		err.Class = ErrLost
 	}
-	if late {
-		return l.endError(ErrLost, errEnded, err)
+	if found.Err != nil {
+		return err.withContext(ctx)
 	}
 	return err
 }

@@ -1,6 +1,10 @@
 package redlock
 
-import "github.com/quorumlock/redlock/internal/lease"
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lease"
+)
 
 // This file finds out whether the user has set Options.NodeTimeout. lease.Timeout decides from that
 // how long each command may take.
@@ -16,25 +20,37 @@ func (o *Options) timeout(nodes int) lease.Timeout {
 
 // callOptions returns the options of a call, and how long it waits for a node.
 func (c *Client) callOptions(call []CallOption) (*Options, lease.Timeout, error) {
-	waitsLonger := c.timeout.Reply > c.timeout.Node && !c.setsNodeTimeout(call)
+	keepsRule := c.timeout.OneNodeRule() && !c.setsNodeTimeout(call)
 	opts, err := c.opts.with(call)
 	if err != nil {
 		return nil, lease.Timeout{}, err
 	}
-	// An option that multiplies NodeTimeout leaves zero unchanged, so setsNodeTimeout misses it.
-	if waitsLonger && opts.NodeTimeout == c.opts.NodeTimeout {
+	// setsNodeTimeout misses an option that changes NodeTimeout only if it is exactly the default.
+	if keepsRule && opts.NodeTimeout == c.opts.NodeTimeout {
 		return opts, c.timeout, nil
 	}
 	return opts, opts.timeout(len(c.nodes.Members)), nil
 }
 
-// setsNodeTimeout reports whether call assigns a value to NodeTimeout. Call options see the default
-// in that field, so their result alone would hide an explicit 50 ms.
+// setsNodeTimeout reports whether call assigns a value other than zero to NodeTimeout. An explicit 50 ms
+// would look like the default, so the options are applied to a timeout that is a nanosecond longer.
 func (c *Client) setsNodeTimeout(call []CallOption) bool {
 	if len(call) == 0 {
 		return false
 	}
-	unset := c.opts
-	unset.NodeTimeout = 0
-	return unset.changedBy(call).NodeTimeout != 0
+	marked := c.opts
+	marked.NodeTimeout++
+	result := marked.changedBy(call).NodeTimeout
+	return result != 0 && result != marked.NodeTimeout
 }
+
+// timeout returns the timeout of the call that has acquired l.
+func (l *Lock) timeout() lease.Timeout {
+	if l.key.OneNodeRule() {
+		return l.client.timeout
+	}
+	return l.opts.timeout(len(l.client.nodes.Members))
+}
+
+// latency returns the round-trip time of the first node, which matters only if there is no other.
+func (c *Client) latency() time.Duration { return c.nodes.Members[0].Latency() }

@@ -63,8 +63,8 @@ func (l *Lock) Detach() (string, error) {
 //
 // [Options].MinHold and the limits of [KeepAliveOptions] start again at Resume.
 //
-// Resume takes two round trips, and does not retry. It first checks that a quorum has the
-// ticket's token, and then exchanges that token for the new one. If the exchange fails, Resume
+// Resume takes two round trips. It first checks that a quorum has the ticket's token, and then
+// exchanges that token for the new one. The exchange is never repeated. If it fails, Resume
 // deletes the new token, which may leave the lock free. ctx can interrupt only the check, and
 // not the exchange or a delay by [Options].LossGuard.
 //
@@ -116,6 +116,15 @@ func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, c
 // verify returns an error unless a quorum holds old. Checking first keeps an outage or a
 // restart from using up the ticket.
 func (a *acquisition) verify(old *lockkey.Key) error {
+	err := repeat(a.ctx, a.timeout, func() error { return a.tryVerify(old) })
+	if failure := briefFailure(err); failure != nil && a.ctx.Err() != nil {
+		failure.cause = nil // WaitLimit may have ended a.ctx, and is not an error of the caller's context
+		return a.interrupted(failure)
+	}
+	return err
+}
+
+func (a *acquisition) tryVerify(old *lockkey.Key) error {
 	nodes := a.client.nodes
 	connectWait, err := nodes.AwaitQuorum(a.ctx, nodes.Activity.Draining, nodes.ConnectTimeout)
 	if err != nil {
@@ -195,8 +204,8 @@ func (a *acquisition) resumeError(verdict lockkey.Verdict, replies []nodeset.Rep
 //
 // The error wraps [ErrLost] if the ticket has expired or was used, and [ErrNoQuorum] if too few
 // nodes confirmed, in which case the client keeps trying in the background. It may also wrap
-// [ErrInvalid], [ErrClosed], or the error and cause of ctx. ctx limits only the wait for
-// connections.
+// [ErrInvalid], [ErrClosed], or the error and cause of ctx. Once the delete is sent, the wait and
+// any repetition are those of [Lock.Release].
 func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	t, err := c.parseTicket(ticket)
 	if err != nil {
@@ -210,21 +219,24 @@ func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	if err != nil {
 		return err
 	}
-	spec := lockkey.Spec{Env: &c.keys, Context: ctx, Name: t.Name, Key: c.opts.key(t.Name), NodeTimeout: c.timeout.Reply}
-	key := lockkey.Adopt(&spec, t.Value, t.Life)
+	key := lockkey.Adopt(&lockkey.Spec{
+		Env: &c.keys, Context: ctx, Name: t.Name, Key: c.opts.key(t.Name),
+		NodeTimeout: c.timeout.Reply, OneNodeRule: c.timeout.OneNodeRule(),
+	}, t.Value, t.Life)
 	key.Retire(0)
-	found := key.Release(0).Wait()
-	switch {
-	case found.Err != nil:
-		return errClosed
-	case found.Verdict == lockkey.Held:
-		return nil
-	}
-	failure := c.noQuorumError(node.OpRelease, t.Name, found.Replies(), connectWait)
-	if found.Verdict == lockkey.Lost {
-		failure.Class = ErrLost
-	}
-	return failure
+
+	limit, cancel := withGrace(ctx, c.timeout, releaseGrace)
+	defer cancel()
+	return repeatUntil(ctx, limit, c.timeout, func() error {
+		found := key.Release(0).Wait(limit)
+		if found.Err != nil && c.nodes.Activity.IsClosed() {
+			return errClosed
+		}
+		if found.Verdict == lockkey.Held {
+			return nil
+		}
+		return c.releaseError(ctx, t.Name, found, connectWait)
+	})
 }
 
 // parseTicket checks both the client and a ticket.

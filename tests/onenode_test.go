@@ -156,15 +156,14 @@ func TestHowLongAHungNodeMayTake(t *testing.T) {
 		ttl   time.Duration
 		want  time.Duration
 	}{
-		"a long TTL":             {nodes: 1, ttl: time.Hour, want: time.Second},
-		"an eighth of the TTL":   {nodes: 1, ttl: 4 * time.Second, want: 500 * time.Millisecond},
-		"a very short TTL":       {nodes: 1, ttl: 1800 * time.Millisecond, want: nodeTimeout},
-		"a short ConnectTimeout": {nodes: 1, opts: redlock.Options{ConnectTimeout: nodeTimeout}, ttl: time.Hour, want: time.Second},
-		"another call option":    {nodes: 1, call: redlock.HoldAtLeast(time.Second), ttl: time.Hour, want: time.Second},
+		"a long TTL":             {nodes: 1, ttl: time.Hour, want: 3 * time.Second},
+		"a short TTL":            {nodes: 1, ttl: time.Second, want: 900*time.Millisecond - driftOf(time.Second)},
+		"a short ConnectTimeout": {nodes: 1, opts: redlock.Options{ConnectTimeout: nodeTimeout}, ttl: time.Hour, want: 3 * time.Second},
+		"another call option":    {nodes: 1, call: redlock.HoldAtLeast(time.Second), ttl: time.Hour, want: 3 * time.Second},
 		"two nodes":              {nodes: 2, ttl: time.Hour, want: nodeTimeout},
 		"set for the client":     {nodes: 1, opts: redlock.Options{NodeTimeout: nodeTimeout}, ttl: time.Hour, want: nodeTimeout},
 		"set for the call":       {nodes: 1, call: setTo(nodeTimeout), ttl: time.Hour, want: nodeTimeout},
-		"set above the eighth":   {nodes: 1, call: setTo(2 * time.Second), ttl: 4 * time.Second, want: 2 * time.Second},
+		"set to a long time":     {nodes: 1, call: setTo(2 * time.Second), ttl: 4 * time.Second, want: 2 * time.Second},
 		"doubled for the call":   {nodes: 1, call: func(o *redlock.Options) { o.NodeTimeout *= 2 }, ttl: time.Hour, want: 2 * nodeTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,25 +1,16 @@
 package lease
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/internal/onenode"
+)
 
 // DefaultNodeTimeout is the default of redlock.Options.NodeTimeout.
 const DefaultNodeTimeout = 50 * time.Millisecond
 
-const (
-	// onlyNodeTimeout is the longest that a client's only node may take by default. A short timeout
-	// lets a call proceed with the other nodes, but this client has no others.
-	onlyNodeTimeout = time.Second
-
-	// timeoutsPerTTL limits the share of the TTL that a slow reply may use up.
-	timeoutsPerTTL = 8
-
-	// recoveryTime is the end of a lock's window that is reserved for replacing a dead connection.
-	// The transport closes a silent connection 500 ms after a timeout, and must then reconnect.
-	recoveryTime = time.Second
-)
-
-// A Timeout says how long a node may take to reply. Its two values differ only for a client with one
-// node and no explicit NodeTimeout.
+// A Timeout says how long a node may take to reply. Its two values differ only under the rule of
+// package onenode.
 type Timeout struct {
 	Node  time.Duration // redlock.Options.NodeTimeout; paces retries, and is the shortest timeout
 	Reply time.Duration // for reads, records and cleanup; the longest timeout
@@ -32,21 +23,27 @@ func NewTimeout(explicit time.Duration, nodes int) Timeout {
 	case explicit != 0:
 		return Timeout{Node: explicit, Reply: explicit}
 	case nodes == 1:
-		return Timeout{Node: DefaultNodeTimeout, Reply: onlyNodeTimeout}
+		return Timeout{Node: DefaultNodeTimeout, Reply: onenode.MaxWait}
 	default:
 		return Timeout{Node: DefaultNodeTimeout, Reply: DefaultNodeTimeout}
 	}
 }
 
-// ForLock returns the timeout for the commands of a lock. It does not exceed the timeout of a
-// renewal at the default interval, so a node that grants the lock in time can also renew it in time.
-func (t Timeout) ForLock(terms Terms) time.Duration {
-	t.Reply = min(t.Reply, terms.TTL/timeoutsPerTTL)
-	return t.ForExtension(terms.Window() - terms.Interval())
-}
+// OneNodeRule reports whether the rule of package onenode applies.
+func (t Timeout) OneNodeRule() bool { return t.Reply > t.Node }
 
-// ForExtension returns the timeout for extending a lock that would be lost after left. A timeout
-// above t.Node ends at least recoveryTime before that loss.
-func (t Timeout) ForExtension(left time.Duration) time.Duration {
-	return max(t.Node, min(t.Reply, left-recoveryTime))
+// Within returns the timeout for a reply that is useless after left.
+func (t Timeout) Within(left time.Duration) time.Duration { return max(t.Node, min(t.Reply, left)) }
+
+// ForLock returns the timeout for acquiring a lock.
+func (t Timeout) ForLock(terms Terms) time.Duration { return t.Within(terms.Window()) }
+
+// Usual returns the time within which a healthy node replies, given the latency of its latest reply.
+func (t Timeout) Usual(latency time.Duration) time.Duration { return t.Within(latency + t.Node) }
+
+// ForRenewal returns the timeout for one automatic extension of a lock that would be lost after left.
+// Unless the node is known to be that slow, a third of the time remains for the next extension, which
+// can reach a new master or follow a lost request.
+func (t Timeout) ForRenewal(left, latency time.Duration) time.Duration {
+	return min(t.Within(left), max(left-left/3, t.Usual(latency)))
 }

@@ -39,18 +39,27 @@ func (k *Key) Release(markerTTL time.Duration) *Release {
 		k.tracker.markFor(markerTTL)
 	}
 	r := &Release{}
-	r.init(&k.tracker, r, roundstate.Release, command)
+	k.initRelease(r, command)
 	r.broadcast(true)
 	return r
+}
+
+// initRelease plans r. Its timeout allows for extensions beyond the TTL of the acquisition.
+func (k *Key) initRelease(r *Release, command node.Command) {
+	t := &k.tracker
+	r.init(t, r, roundstate.Release, command)
+	if t.oneNodeRule {
+		r.setTimeout(max(t.timeout, min(t.keyLife(), k.nodes().ReplyTimeout)))
+	}
 }
 
 // Wait waits until a quorum has confirmed the release, or all nodes have answered or timed
 // out. The remaining deletes continue in the background.
 //
 // The verdict Held means that the key was held until this release and is now gone from a
-// quorum. Err is set if the client was closed first.
-func (r *Release) Wait() Finding {
-	return awaitVerdict(context.Background(), r.nodes().Activity.Closed, &r.round)
+// quorum. Err is set if ctx ended or the client was closed first.
+func (r *Release) Wait(ctx context.Context) Finding {
+	return awaitVerdict(ctx, r.nodes().Activity.Closed, &r.round)
 }
 
 // QueueReply returns a context that ends when the key's queue node has reported whether the

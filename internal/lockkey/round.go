@@ -83,6 +83,9 @@ func (r *round) answered(int, node.Answer, roundstate.Receipt) {}
 // Context provides the result of node.Request.Context.
 func (r *round) Context() context.Context { return context.WithoutCancel(r.tracker.ctx) }
 
+// IsRepeatable provides the result of onenode.IsExempt. The exchange of a ticket can run only once.
+func (r *round) IsRepeatable() bool { return r.tracker.oneNodeRule && !r.command.MustExist }
+
 // launch starts the round and sends its requests.
 func (r *round) launch() {
 	roundstate.Run(r.begin(make([]roundstate.Action, 0, 8)))

@@ -2,6 +2,7 @@ package nodeset
 
 import (
 	"math/bits"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -16,6 +17,7 @@ type Config struct {
 	Clock          clock.Clock
 	NodeTimeout    time.Duration
 	ReplyTimeout   time.Duration // for requests that belong to no call; see lease.Timeout
+	OneNodeRule    bool          // see package onenode
 	ConnectTimeout time.Duration
 	MaxLocalDelay  time.Duration // see redlock.MaxLocalDelay
 	RestartWindow  time.Duration // how long a node must be up to vote, or 0; see guard.go
@@ -45,8 +47,9 @@ type shared struct {
 	Activity Activity
 	Orphans  Orphans
 
-	identities identities
-	origin     time.Duration // just before the clock's first reading
+	unannounced atomic.Bool // the node has yet to learn of OneNodeRule, from its first Connect
+	identities  identities
+	origin      time.Duration // just before the clock's first reading
 }
 
 // Now returns the time since the set was created. The result is positive whatever the
@@ -67,6 +70,7 @@ func New(nodes []node.Node, config Config) *Set {
 	s := &Set{Quorum: quorum.Majority(len(nodes))}
 	s.Config, s.origin = config, config.Clock.Now()-1
 	s.Activity.init()
+	s.unannounced.Store(config.OneNodeRule)
 	s.Orphans.linger = 2 * config.ReplyTimeout // an attempt gets its answers within one ReplyTimeout
 	for _, n := range nodes {
 		s.Members = append(s.Members, newMember(&s.shared, n))

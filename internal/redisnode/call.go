@@ -47,6 +47,13 @@ func newCall(r *node.Request, now time.Time) call {
 // because it creates no key and may be repeated on the next connection.
 func (c *call) replacesPing() bool { return c.r.Op == node.OpExtend }
 
+// expire ends the wait for the reply to a request in flight, and returns the request's result.
+func (c *call) expire(cause error) result {
+	c.expired = true
+	c.seen.fail(cause)
+	return result{call: *c, Answer: node.Answer{Vote: node.VoteUnknown, Err: cause}}
+}
+
 // A result is an answer to deliver once the sender's mutex is released, because
 // receivers may send further requests.
 type result struct {

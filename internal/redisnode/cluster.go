@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/onenode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -30,6 +31,7 @@ type Cluster struct {
 	cancelClose context.CancelCauseFunc
 
 	reportsUptime atomic.Bool
+	oneNode       atomic.Bool // see sender.oneNode
 
 	// These fields are written with mu held.
 	view   atomic.Pointer[view]
@@ -67,6 +69,10 @@ func (c *Cluster) String() string { return c.name }
 
 // Connect implements node.Node. One connected master is enough.
 func (c *Cluster) Connect(ctx context.Context) error {
+	if onenode.IsAnnounced(ctx) {
+		c.oneNode.Store(true)
+	}
+
 	// Wait only briefly, because the known masters may have been replaced.
 	brief, cancel := context.WithTimeout(ctx, handshakeWait(c.settings.NodeTimeout))
 	defer cancel()

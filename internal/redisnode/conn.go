@@ -33,6 +33,7 @@ type conn struct {
 	proven    bool      // a request has been answered
 	observed  bool      // retired early, but kept open to see whether the server replies; see lossHistory
 	check     masterCheck
+	hedge     hedge
 
 	askingRefusal replyError // the reply to the latest ASKING, if that was an error
 

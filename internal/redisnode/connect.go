@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/onenode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -140,11 +141,20 @@ func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err
 		return nil, nil, nil
 	case s.conn != nil:
 		return s.changed, nil, nil
-	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
+	case s.redial.replied && time.Until(s.redial.until) > s.backoffWait() && s.redial.latest == nil:
 		return nil, nil, s.redial.failed
 	default:
 		return s.changed, s.dialLocked(maxRedial), nil
 	}
+}
+
+// backoffWait returns how long connect may wait for the end of the backoff after a reply such as
+// READONLY. Without that wait, the repetitions of a call would fail without asking the server.
+func (s *sender) backoffWait() time.Duration {
+	if s.oneNode.Load() {
+		return onenode.Repeats * onenode.Interval
+	}
+	return 0
 }
 
 // verifyLocked starts the checks that an idle connection needs, and reports whether there is nothing
@@ -175,6 +185,12 @@ func (s *sender) dialLocked(maxAge time.Duration) *dialing {
 // dial makes one connection attempt, and installs the connection or reports the failure.
 func (s *sender) dial(ctx context.Context, d *dialing) {
 	defer d.cancel()
+	if s.shard != nil && s.oneNode.Load() {
+		// A failover may have replaced a server that is slow to connect. The first request to time
+		// out would find that out too late for its lock.
+		defer time.AfterFunc(s.settings.NodeTimeout, func() { s.shard.cluster.reload() }).Stop()
+	}
+
 	c := newConn(s)
 	err := sleep(ctx, time.Until(d.since))
 	if err == nil {
@@ -183,6 +199,9 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	var results []result
 	installed := false
 	s.mu.Lock()
+	if err == nil && ctx.Err() == nil {
+		results = c.overtakeLocked(d)
+	}
 	s.redial.ended(d)
 	switch {
 	case s.conn != nil || ctx.Err() != nil: // another dial has connected, or this dial was cancelled
@@ -194,11 +213,12 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 		c.confirmMasterLocked(d.since)
 		s.connections.Add(1)
 		s.redial.dialSucceeded(time.Since(d.since))
+		c.hedge.after = s.hedgeAfter(s.redial.took / 2) // a handshake has at least two round trips
 		s.changeLocked()
 		c.markHeardLocked()
 		go c.readLoop()
 		go c.writeLoop()
-		results = s.reviewQueueLocked(nil)
+		results = append(results, s.reviewQueueLocked(nil)...)
 	default:
 		d.err = err
 		s.redial.dialFailed(err, time.Now())

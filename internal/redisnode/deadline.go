@@ -116,6 +116,10 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 	s.queue.deleteFunc(scan.expireUnsent)
 
 	switch {
+	case c.hasHedgeFailedLocked(scan.results):
+		// The hedge may be as dead as this connection. With silentAt, the next call dials again.
+		s.redial.silentAt = scan.now
+		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
 	case dead != nil:
 		scan.results = append(scan.results, c.retireLocked(dead)...)
 	case timedOutInFlight && s.losses.expectsLoss(scan.now):
@@ -128,6 +132,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		// server's queue for a lock move to a node that responds.
 		go s.turns.abandon(node.ErrTimeout)
 	}
+	c.hedgeLocked(scan)
 }
 
 // expireInFlightLocked times out the overdue calls in flight. If the connection seems dead, it
@@ -165,12 +170,11 @@ func (c *conn) expireInFlightLocked(scan *deadlineScan) (dead error) {
 
 // timeOutLocked fails a call in flight, and releases the calls held behind it.
 func (c *conn) timeOutLocked(overdue *call, scan *deadlineScan) {
-	overdue.expired = true
 	if overdue.r == nil {
+		overdue.expired = true
 		return
 	}
-	overdue.seen.fail(node.ErrTimeout)
-	scan.results = append(scan.results, result{call: *overdue, Answer: node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}})
+	scan.results = append(scan.results, overdue.expire(node.ErrTimeout))
 	held := c.order.done(overdue)
 	for i := range held { // waiting for a silent server counts toward their timeouts
 		held[i].start, held[i].timeout = scan.now, scan.waitingDeadline(&held[i]).Sub(scan.now)

@@ -17,4 +17,6 @@
 // skips the backoff between dials. For a minute after a dial or connection has gone silent,
 // calls wait for a new dial only 4 node timeouts (8 if the node never connected), or twice
 // the last handshake time if that is longer.
+//
+// The only node of a client also dials when a reply is slow; see hedge.go.
 package redisnode

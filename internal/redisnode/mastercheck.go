@@ -164,7 +164,7 @@ func (c *conn) followMaster(master string, began time.Time) {
 		c.confirmMasterLocked(began)
 	} else {
 		s.redial.progress = time.Now() // restarts the timeouts of the requests that have waited
-		results = c.retireLocked(errMasterMoved)
+		results = c.abandonLocked(errMasterMoved)
 	}
 	s.mu.Unlock()
 

@@ -53,6 +53,9 @@ func (c *conn) matchRepliesLocked(results []result) ([]result, error) {
 			c.markHeardLocked()
 		}
 		answered := c.inFlight.pop()
+		if first {
+			c.endHedgeLocked(answered.start)
+		}
 		if !answered.expired {
 			c.markProgressLocked()
 		}

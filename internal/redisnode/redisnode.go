@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/onenode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -80,7 +81,12 @@ func newNode(parent context.Context, opt *redis.Options, s Settings) *Node {
 func (n *Node) String() string { return n.name }
 
 // Connect implements node.Node.
-func (n *Node) Connect(ctx context.Context) error { return n.sender.connect(ctx) }
+func (n *Node) Connect(ctx context.Context) error {
+	if onenode.IsAnnounced(ctx) {
+		n.sender.oneNode.Store(true)
+	}
+	return n.sender.connect(ctx)
+}
 
 // Ready implements node.Node.
 func (n *Node) Ready() bool { return n.sender.ready() }

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -92,6 +93,33 @@ const scriptFailed = "ERR Error running script"
 // isConfig reports whether err is or wraps a configuration error, which retrying cannot fix.
 func isConfig(err error) bool {
 	return hasReply(err, configReplies) || IsRefusedLogin(err) || isTLSConfig(err)
+}
+
+// briefReplies are the prefixes of errors that a restart, a failover or a burst of clients causes for
+// a moment. OOM, MISCONF and BUSY usually last until an operator acts.
+var briefReplies = []string{
+	"LOADING", "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "NOSCRIPT",
+	"ERR max number of clients",
+}
+
+// breakages are the errors of a connection that has ended while its server may be healthy.
+var breakages = []error{
+	io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed,
+	errHungUp, errMasterMoved, errFormerMaster, overtakenError{},
+}
+
+// IsBrief reports whether a request that has failed with err may succeed in a moment. That excludes
+// a server that is hung, misconfigured or refuses connections.
+func IsBrief(err error) bool {
+	var socketErr *net.OpError
+	switch {
+	case errors.Is(err, node.ErrConfig):
+		return false
+	case errors.As(err, &socketErr):
+		return socketErr.Op != "dial" && !socketErr.Timeout()
+	default:
+		return hasReply(err, briefReplies) || slices.ContainsFunc(breakages, func(e error) bool { return errors.Is(err, e) })
+	}
 }
 
 // hasReply reports whether err, or an error that it wraps, begins with one of the prefixes. It also

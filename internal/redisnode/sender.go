@@ -36,6 +36,7 @@ type sender struct {
 	warmUntil     atomic.Int64  // when the cached result of ready expires, measured from created
 	connections   atomic.Uint64 // number of connections established so far
 	reportsUptime atomic.Bool   // new connections read INFO server
+	oneNode       *atomic.Bool  // the rule of package onenode applies; shared by the shards of a Cluster
 
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
 	queue   callQueue     // calls that have not been written yet
@@ -50,6 +51,7 @@ type sender struct {
 
 func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) *sender {
 	s := &sender{options: opt, settings: settings, created: time.Now(), clock: clock.System(), closeCtx: closeCtx, changed: make(chan struct{})}
+	s.oneNode = new(atomic.Bool)
 	s.turns, s.provider = newTurns(s), newProvider(s)
 	if settings.Hooks != nil {
 		s.observer = newObserver(closeCtx, settings.Hooks)

@@ -118,7 +118,7 @@ func (c *Cluster) routeLocked(v *view) {
 			s.start.Do(s.startLocked)
 		case slices.Contains(previous.masters, s):
 			s.neededAt = time.Now() // keep the shard open for its pending requests
-			go s.sender.turns.abandon(errFormerMaster)
+			go s.sender.abandon(errFormerMaster)
 		case time.Since(s.neededAt) > drainTime:
 			delete(c.shards, addr)
 			_ = s.Close()

@@ -91,13 +91,13 @@ func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn
 		return batch, nil
 	case pingWanted: // set above, or by a caller of Connect
 		c.ping = pingSent
-		c.launchLocked(call{kind: pingCall, timeout: s.settings.NodeTimeout}, now)
+		c.launchLocked(call{kind: pingCall, timeout: s.ownTimeout()}, now)
 		return resp.AppendCommand(batch, "ping"), nil
 	}
 
 	// New credentials go first, because the old ones may have expired.
 	if login := c.nextLoginLocked(); login != nil {
-		c.launchLocked(call{kind: authCall, timeout: s.settings.NodeTimeout}, now)
+		c.launchLocked(call{kind: authCall, timeout: s.ownTimeout()}, now)
 		c.login = login
 		batch = login.appendAuth(batch)
 	}
@@ -200,6 +200,7 @@ func (c *conn) launchLocked(next call, now time.Time) {
 	c.inFlight.push(next)
 	c.unwritten++
 	c.watchLocked(now.Add(next.timeout))
+	c.watchHedgeLocked(now)
 }
 
 // write writes a batch, or the rest of one. It blocks while the socket buffer is full.

@@ -170,6 +170,7 @@ func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 	nodes, try := l.scheduler.nodes, l.planner.tries+1
 	queueNode := slices.ContainsFunc(nodes.Members, func(m *nodeset.Member) bool { return m.CanQueue(l.waiter.spec.Key) })
 	a := attempt{now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter}
+	a.elapsed = a.now - start
 	if !f.votesAt.IsZero() {
 		a.votesIn = max(time.Until(f.votesAt), 1)
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/onenode"
 )
 
 // A split vote is retried after a random delay, in a window that doubles from minSplitWindow
@@ -24,6 +25,10 @@ type Policy struct {
 	RetryMin, RetryMax time.Duration
 	LongPolls          bool // the poll interval may grow beyond RetryMax; see LongPoll
 	NodeTimeout        time.Duration
+
+	// IsBrief reports whether the rule of package onenode repeats an attempt after the node's error.
+	// It is nil if that rule does not apply.
+	IsBrief func(error) bool
 }
 
 // queues reports whether the caller waits in line instead of polling.
@@ -46,6 +51,7 @@ type step struct {
 // An attempt holds the circumstances of a failure.
 type attempt struct {
 	now       time.Duration
+	elapsed   time.Duration // since the attempt began
 	roundTrip time.Duration
 	votesIn   time.Duration // the time until the next restarted node votes again, or 0
 	granted   bool          // the attempt began with a queue grant
@@ -66,6 +72,7 @@ type planner struct {
 	retrySuspects bool // an attempt in this series failed only because it skipped suspects
 	probed        bool // a step in this series has probed the suspects
 
+	repeats  int           // attempts that were repeated in the current run of brief failures
 	series   int           // completed series
 	splits   int           // split votes in all series; each doubles the window of the random delay
 	window   time.Duration // the upper bound of the last backoff
@@ -84,6 +91,9 @@ func (p *planner) waitsForSuspects() bool { return p.tries == 0 || p.retrySuspec
 // class stays Undecided if the series continues.
 func (p *planner) next(f *Failure, a attempt) step {
 	p.tries++
+	if !p.isBrief(f) {
+		p.repeats = 0
+	}
 	canQueue := a.queueNode && p.queues()
 	// A caller that can queue needs no quick retries, because the queue orders the contenders.
 	lastInSeries := p.tries == MaxTries || canQueue || p.final
@@ -106,6 +116,11 @@ func (p *planner) next(f *Failure, a attempt) step {
 		return next
 	}
 
+	if p.isBrief(f) && p.repeats < onenode.Repeats && p.tries < MaxTries {
+		p.repeats++
+		return step{delay: onenode.Interval - a.elapsed}
+	}
+
 	p.endSeries()
 	switch {
 	case p.givesUp(f, seen.stayed):
@@ -119,6 +134,11 @@ func (p *planner) next(f *Failure, a attempt) step {
 		next.inspect = seen.mustConfirm // a TTL that grows between inspections proves a live holder
 		return next
 	}
+}
+
+// isBrief reports whether f is a failure of the only node that may be over in a moment.
+func (p *planner) isBrief(f *Failure) bool {
+	return p.IsBrief != nil && f.Class == NoQuorum && len(f.Replies) == 1 && p.IsBrief(f.Replies[0].Err)
 }
 
 // A sighting is what the attempts so far show about the Holder of a Failure. It is zero if the

@@ -48,7 +48,7 @@ func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) e
 			continue
 		}
 		if r.isOtherWork(err) { // that holder may have followed a host that has finished the job
-			reading, cancel := context.WithTimeout(ctx, 3*r.client.ReplyTimeout())
+			reading, cancel := context.WithTimeout(ctx, 3*r.client.ReplyTime())
 			_ = r.find(reading, false)
 			cancel()
 		}

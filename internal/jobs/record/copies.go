@@ -25,12 +25,12 @@ type Store interface {
 	Reader
 
 	// Put stores e on every node that has no such key. The key is not a lock: no guard limits it,
-	// the trace does not report it, and a failure does not roll it back. Put ignores the
-	// cancellation of ctx, and works during Shutdown.
+	// the trace does not report it, and a failure does not roll it back. Put sends e even if
+	// ctx has ended or the client is shutting down. ctx ends only a long wait for a client's only node.
 	//
 	// Put succeeds if a quorum has the value afterwards, so it can be retried. It does nothing if e
 	// has expired. The error wraps ErrHeld if other values prevent a quorum, and otherwise
-	// ErrNoQuorum, ErrInvalid or ErrClosed.
+	// ErrNoQuorum, ErrInvalid, ErrClosed or the error of ctx.
 	Put(ctx context.Context, name string, e lockkey.Entry) (nodeset.Complete, error)
 }
 

@@ -1,0 +1,127 @@
+package redisnode
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/onenode"
+	"github.com/quorumlock/redlock/node"
+)
+
+// Under the rule of package onenode, timeouts are too long to detect a dead connection. A slow reply
+// therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
+// server answers the old connection first, because a handshake takes at least two round trips.
+//
+// There is one hedge until the server replies again, so a stall at most doubles its connections.
+
+// A hedge is the state of a connection's second dial.
+type hedge struct {
+	after time.Duration // the silence that starts the dial
+	dial  *dialing      // the dial that has started since the latest reply, or nil
+}
+
+// An overtakenError ends the requests of a connection whose hedge has answered first. It counts as
+// node.ErrTimeout, because the node is not down.
+type overtakenError struct{}
+
+func (overtakenError) Error() string { return "no answer, although a new connection works" }
+func (overtakenError) Unwrap() error { return node.ErrTimeout }
+
+// ownTimeout returns the timeout of a connection's own commands, such as PING.
+func (s *sender) ownTimeout() time.Duration {
+	if s.oneNode.Load() {
+		return onenode.MaxWait
+	}
+	return s.settings.NodeTimeout
+}
+
+// isRepeatable reports whether c may fail before its timeout, because the client then tries again.
+func (s *sender) isRepeatable(c call) bool {
+	return s.oneNode.Load() && (c.r == nil || !onenode.IsExempt(c.r))
+}
+
+// hedgeAfter returns the silence that is unusual for a server with the given round trip. The upper
+// limit is for a round trip that has included a stall.
+func (s *sender) hedgeAfter(roundTrip time.Duration) time.Duration {
+	return min(roundTrip+s.settings.NodeTimeout, maxSilence)
+}
+
+// watchHedgeLocked makes the reader call hedgeLocked if the server is silent from now on.
+func (c *conn) watchHedgeLocked(now time.Time) {
+	if c.sender.oneNode.Load() && c.hedge.dial == nil && c.inFlight.len() > 0 {
+		c.watchLocked(now.Add(c.hedge.after))
+	}
+}
+
+// hedgeLocked starts the hedge if it is due.
+func (c *conn) hedgeLocked(scan *deadlineScan) {
+	s := c.sender
+	if c.isRetiredLocked() || c.hedge.dial != nil || !slices.ContainsFunc(c.inFlight.all(), s.isRepeatable) {
+		return
+	}
+	if scan.hasPassed(later(scan.silentSince, c.heard).Add(c.hedge.after)) {
+		c.hedge.dial = s.dialLocked(0)
+	}
+}
+
+// endHedgeLocked cancels the hedge, because the server has answered a call that was written at sent.
+func (c *conn) endHedgeLocked(sent time.Time) {
+	s := c.sender
+	if c.isRetiredLocked() {
+		return // the sender needs the dial for its next connection
+	}
+	if d := c.hedge.dial; d != nil {
+		d.cancel()
+		s.redial.ended(d) // at once, so that no request waits for a cancelled dial
+	}
+	c.hedge = hedge{after: s.hedgeAfter(c.heard.Sub(sent))}
+	c.watchHedgeLocked(c.heard)
+}
+
+// overtakeLocked retires the sender's connection if c, the result of d, has answered first. It returns
+// the requests that fail as a result.
+func (c *conn) overtakeLocked(d *dialing) []result {
+	old := c.sender.conn
+	if old == nil || old.hedge.dial != d || old.hasInput() {
+		return nil
+	}
+	// The server may answer handshakes but not requests, as during CLIENT PAUSE WRITE. Another hedge
+	// would then overtake c too.
+	c.hedge.dial = d
+	return old.abandonLocked(overtakenError{})
+}
+
+// abandonLocked is like retireLocked, but also fails the repeatable calls in flight.
+func (c *conn) abandonLocked(cause error) (results []result) {
+	calls := c.inFlight.all()
+	for i := range calls {
+		if lost := &calls[i]; isAwaited(*lost) && c.sender.isRepeatable(*lost) {
+			results = append(results, lost.expire(cause))
+		}
+	}
+	return append(results, c.retireLocked(cause)...)
+}
+
+// hasHedgeFailedLocked reports whether a repeatable call has timed out in spite of a hedge.
+func (c *conn) hasHedgeFailedLocked(timedOut []result) bool {
+	return c.hedge.dial != nil && slices.ContainsFunc(timedOut, func(r result) bool {
+		return c.sender.isRepeatable(r.call) && !r.r.IsAnswered() // an answered request was withdrawn
+	})
+}
+
+// abandon ends the requests that should not wait for a server that is no longer the master.
+func (s *sender) abandon(cause error) {
+	s.turns.abandon(cause)
+	if !s.oneNode.Load() {
+		return
+	}
+
+	var results []result
+	s.mu.Lock()
+	if s.conn != nil {
+		results = s.conn.abandonLocked(cause)
+	}
+	results = append(results, s.reviewQueueLocked(cause)...)
+	s.mu.Unlock()
+	s.deliver(results)
+}
