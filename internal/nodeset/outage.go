@@ -1,6 +1,7 @@
 package nodeset
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock/node"
@@ -10,7 +11,10 @@ import (
 // can serve op for key. Otherwise it returns nil. It sends nothing.
 func (s *Set) Outage(op node.Op, key string) Partial {
 	if s.hasQuorum(func(m *Member) bool { return !m.failure(op, key).Vote.Failed() }) {
-		return s.stalledConnections()
+		if replies := s.stalledConnections(); replies != nil {
+			return replies
+		}
+		return s.silentOnlyNode(key)
 	}
 
 	replies := make(Partial, len(s.Members))
@@ -19,6 +23,31 @@ func (s *Set) Outage(op node.Op, key string) Partial {
 	}
 	return replies
 }
+
+// silentOnlyNode returns the error of a client's only node if it has been silent for as long as a
+// stalled connection attempt, and otherwise nil. Its health changes only after a much longer timeout.
+func (s *Set) silentOnlyNode(key string) Partial {
+	m := s.Members[0]
+	redis, ok := m.node.(interface {
+		Silence(key string) time.Duration
+	}) // see redisnode
+	if !ok || !s.OneNodeRule {
+		return nil
+	}
+	if silence := redis.Silence(key); silence >= slowConnect {
+		return Partial{{Node: m.Name, Vote: node.VoteUnknown, Err: silenceError(silence)}}
+	}
+	return nil
+}
+
+// A silenceError is a node.ErrTimeout that the caller had no time to wait for.
+type silenceError time.Duration
+
+func (e silenceError) Error() string {
+	return fmt.Sprintf("no answer for %v", time.Duration(e).Round(time.Millisecond))
+}
+
+func (silenceError) Unwrap() error { return node.ErrTimeout }
 
 // failure returns the failed vote that the node's health predicts for op on key, or a reply without
 // a vote.

@@ -114,6 +114,14 @@ func (c *Cluster) HasConnection() bool {
 	return slices.ContainsFunc(c.view.Load().masters, (*shard).HasConnection)
 }
 
+// Silence is like [Node.Silence], for the master that owns key.
+func (c *Cluster) Silence(key string) time.Duration {
+	if owner := c.ownerOf(key); owner != nil {
+		return owner.Silence(key)
+	}
+	return 0
+}
+
 // Connections returns how many connections to its current masters the Cluster has established.
 func (c *Cluster) Connections() (total uint64) {
 	for _, s := range c.view.Load().masters {

@@ -98,6 +98,17 @@ func (n *Node) HasConnection() bool {
 	return n.sender.conn != nil
 }
 
+// Silence returns how long the server has owed a reply without sending any. It ignores the key.
+func (n *Node) Silence(string) time.Duration {
+	n.sender.mu.Lock()
+	defer n.sender.mu.Unlock()
+	c, now := n.sender.conn, time.Now()
+	if c == nil || c.hasInput() {
+		return 0
+	}
+	return now.Sub(later(c.silentSinceLocked(now), c.heard))
+}
+
 // Connections returns how many connections the node has established so far.
 func (n *Node) Connections() uint64 { return n.sender.connections.Load() }
 
