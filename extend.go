@@ -98,7 +98,12 @@ func (l *Lock) tryExtend(ctx context.Context, terms lease.Terms, automatic bool)
 			return err
 		}
 	}
-	connectWait, err := nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, l.state().LostAt-l.now()))
+
+	connectLimit := l.state().LostAt - l.now()
+	if automatic && l.key.OneNodeRule() {
+		connectLimit /= 10 // the request waits for the dial too, and a lost dial must leave time for another
+	}
+	connectWait, err := nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, connectLimit))
 	if err != nil {
 		return l.extendInterrupted(ctx, err)
 	}

@@ -98,7 +98,9 @@ func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut e
 	if s.conn != nil || s.closeCtx.Err() != nil || !s.redial.isUnresponsive(now) {
 		return s.settings.ConnectTimeout, errNotConnected
 	}
-	s.dialLocked(0)
+	if !s.oneNode.Load() { // otherwise requests can wait for the regular dials, which spares a hung server
+		s.dialLocked(0)
+	}
 	estimate, took := 4*s.settings.NodeTimeout, s.redial.took // four round trips: DNS, TCP, TLS and HELLO
 	if !s.redial.known {
 		took = estimate
@@ -175,6 +177,9 @@ func (c *conn) verifyLocked(began time.Time) bool {
 func (s *sender) dialLocked(maxAge time.Duration) *dialing {
 	d, begins := s.redial.next(time.Now(), maxAge)
 	if begins {
+		if s.oneNode.Load() {
+			s.redial.limit(maxOneNodeDials)
+		}
 		var ctx context.Context
 		ctx, d.cancel = context.WithCancel(s.closeCtx)
 		go s.dial(ctx, d)

@@ -117,7 +117,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 
 	switch {
 	case c.hasHedgeFailedLocked(scan.results):
-		// The hedge may be as dead as this connection. With silentAt, the next call dials again.
+		// The hedge may be as dead as this connection. Without a connection, further calls dial again.
 		s.redial.silentAt = scan.now
 		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
 	case dead != nil:

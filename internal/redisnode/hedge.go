@@ -12,7 +12,10 @@ import (
 // therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
 // server answers the old connection first, because a handshake takes at least two round trips.
 //
-// There is one hedge until the server replies again, so a stall at most doubles its connections.
+// There is one hedge until the server replies again or a request times out.
+
+// maxOneNodeDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
+const maxOneNodeDials = 2
 
 // A hedge is the state of a connection's second dial.
 type hedge struct {

@@ -83,10 +83,7 @@ func (r *redial) next(now time.Time, maxAge time.Duration) (d *dialing, begins b
 	if r.latest != nil && now.Sub(r.latest.since) < maxAge {
 		return r.latest, false
 	}
-	if len(r.dials) >= maxDials {
-		r.dials[1].cancel() // the oldest keeps running, in case dialing is merely slow
-		r.ended(r.dials[1])
-	}
+	r.limit(maxDials - 1)
 	since := later(now, r.soonest)
 	if r.latest != nil {
 		since = later(since, r.latest.since.Add(minRedial))
@@ -94,6 +91,15 @@ func (r *redial) next(now time.Time, maxAge time.Duration) (d *dialing, begins b
 	r.latest = &dialing{since: since, done: make(chan struct{})}
 	r.dials = append(r.dials, r.latest)
 	return r.latest, true
+}
+
+// limit cancels dials until at most n are running. The oldest keeps running, in case dialing is merely
+// slow.
+func (r *redial) limit(n int) {
+	for len(r.dials) > n {
+		r.dials[1].cancel()
+		r.ended(r.dials[1])
+	}
 }
 
 // ended removes d from the running dials.

@@ -71,6 +71,10 @@ func (s *sender) send(next call) {
 	}
 	deadline := next.start.Add(next.timeout)
 	c := s.conn
+	if c == nil && s.oneNode.Load() && next.r.Op == node.OpExtend {
+		// The running dial may be lost. An extension's timeout shrinks as its lock runs out of time.
+		s.dialLocked(max(next.timeout, s.redial.took))
+	}
 	if c == nil || !c.chooseDirectLocked() {
 		s.scheduleLocked(deadline)
 		s.mu.Unlock()
