@@ -30,6 +30,8 @@ type network struct {
 	jitter    float64 // the fraction by which each delay varies, up or down
 
 	fault         atomic.Pointer[func(packet) fate] // see setFault
+	dials         atomic.Int64                      // accepted by all servers
+	hangUps       atomic.Int64                      // connections that have ended on the client's side
 	commands      atomic.Int64                      // sent by all clients
 	announcements atomic.Int64                      // published by all servers
 
@@ -42,10 +44,16 @@ type network struct {
 type packet struct {
 	data     []byte
 	server   int
+	conn     int64 // the value of network.dials for the packet's connection
 	toServer bool
 }
 
 func (p packet) contains(text string) bool { return bytes.Contains(p.data, []byte(text)) }
+
+// isLockCommand reports whether p is a command that is neither a PING nor part of a handshake.
+func (p packet) isLockCommand() bool {
+	return p.toServer && (p.contains("\r\nset\r\n") || p.contains("\r\neval"))
+}
 
 func (p packet) isNotification() bool { return !p.toServer && p.contains("\r\nmessage\r\n") }
 
@@ -55,6 +63,7 @@ func (p packet) isAnnouncement() bool { return p.isNotification() && p.contains(
 type fate struct {
 	delay  time.Duration // in addition to the usual delay
 	copies int           // number of extra copies; -1 drops the packet
+	reply  string        // if set, the server answers the command with this error instead of executing it
 	cut    bool          // close the connection instead of delivering the packet
 	replay time.Duration // if positive, the server executes the command again after this time
 }
@@ -97,8 +106,9 @@ func (n *network) dial(ctx context.Context, server int) (net.Conn, error) {
 		return nil, err
 	}
 	conn, local := net.Pipe()
-	n.active.Go(func() { n.forward(local, remote, packet{server: server, toServer: true}) })
-	n.active.Go(func() { n.forward(remote, local, packet{server: server}) })
+	number := n.dials.Add(1)
+	n.active.Go(func() { n.forward(local, remote, packet{server: server, conn: number, toServer: true}) })
+	n.active.Go(func() { n.forward(remote, local, packet{server: server, conn: number}) })
 	return conn, nil
 }
 
@@ -107,6 +117,9 @@ func (n *network) forward(from, to net.Conn, p packet) {
 	previous := make(chan struct{})
 	close(previous)
 	defer func() {
+		if p.toServer {
+			n.hangUps.Add(1)
+		}
 		<-previous
 		_ = to.Close()
 	}()
@@ -115,6 +128,9 @@ func (n *network) forward(from, to net.Conn, p packet) {
 		if f.cut {
 			_ = from.Close()
 			return
+		}
+		if f.reply != "" {
+			p.data = resp.AppendCommand(nil, "eval", "return {err = ARGV[1]}", "0", f.reply)
 		}
 		delay := f.delay + time.Duration(float64(n.roundTrip/2)*(1+n.jitter*(2*n.uniform()-1)))
 		data, before, delivered := bytes.Repeat(p.data, 1+f.copies), previous, make(chan struct{})

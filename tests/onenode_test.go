@@ -5,7 +5,6 @@ package tests
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -225,60 +225,121 @@ func TestAHolderLearnsOnTimeThatItsOnlyNodeHangs(t *testing.T) {
 	})
 }
 
-// A muteConn discards what is written to it once isDead is set, as a NAT without an entry does.
-type muteConn struct {
-	net.Conn
-	isDead *atomic.Bool
-}
-
-func (c muteConn) Write(b []byte) (int, error) {
-	if c.isDead.Load() {
-		return len(b), nil
-	}
-	return c.Conn.Write(b)
-}
-
-// survivesDeadConnection reports whether a lock on one node is kept alive although its connection
-// silently dies after the acquisition.
-func survivesDeadConnection(t *testing.T, ttl time.Duration, opts redlock.Options) (survives bool) {
-	withNetwork(t, 1, 10*time.Millisecond, func(t *testing.T, n *network) {
-		var latest atomic.Pointer[atomic.Bool]
-		server := n.servers[0].Options()
-		server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := n.dial(ctx, 0)
-			isDead := new(atomic.Bool)
-			latest.Store(isDead)
-			return muteConn{conn, isDead}, err
-		}
-		client, err := redlock.New([]*redis.Options{server}, &opts)
+func TestCallOptionsSeeTheDefaultTimeoutWithOneNode(t *testing.T) {
+	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+		_, err := n.client(t, nil).TryAcquire(t.Context(), lockName, time.Hour, func(o *redlock.Options) {
+			assert.Equal(t, nodeTimeout, o.NodeTimeout.Truncate(time.Microsecond))
+		})
 		require.NoError(t, err)
-		defer client.Close()
-		lock := mustAcquire(t, client, ttl)
-		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
-		latest.Load().Store(true)
-		time.Sleep(ttl)
-		survives = lock.Err() == nil
 	})
-	return survives
 }
 
-func TestOneNodeSurvivesADeadConnectionWhereverTheShortTimeoutDoes(t *testing.T) {
-	check := func(ttl time.Duration, opts redlock.Options) {
-		t.Helper()
-		short := opts
-		short.NodeTimeout = nodeTimeout
-		require.True(t, survivesDeadConnection(t, ttl, short), "with 50 ms, TTL %v, %+v", ttl, opts)
-		assert.True(t, survivesDeadConnection(t, ttl, opts), "TTL %v, %+v", ttl, opts)
+func TestAnExtensionThatOutwaitsItsLockNamesTheNode(t *testing.T) {
+	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+		lock := mustAcquire(t, n.client(t, nil), time.Second)
+		n.servers[0].Hang()
+		err := lock.Extend(t.Context(), time.Second)
+		assert.ErrorIs(t, err, redlock.ErrLost)
+		assert.ErrorContains(t, err, node.ErrTimeout.Error())
+		assert.NotContains(t, err.Error(), "StopMargin")
+	})
+}
+
+func TestCallsKeepTheirLimitsIfTheOnlyNodeHangs(t *testing.T) {
+	const (
+		limit = 300 * time.Millisecond
+		slack = 4 * nodeTimeout // for a rollback or a last read, as with several nodes
+	)
+	for name, wait := range waitingCalls {
+		t.Run(name+" with a context", func(t *testing.T) {
+			forEachCommand(t, stall(time.Minute), func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				holdDirectly(t, n)
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+				took := durationOf(func() { assert.ErrorIs(t, wait(ctx, client), context.DeadlineExceeded) })
+				assert.LessOrEqual(t, took, limit+slack)
+			})
+		})
+		t.Run(name+" with WaitAtMost", func(t *testing.T) {
+			forEachCommand(t, stall(time.Minute), func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				holdDirectly(t, n)
+				took := durationOf(func() { assert.Error(t, wait(t.Context(), client, redlock.WaitAtMost(limit))) })
+				assert.LessOrEqual(t, took, limit+slack)
+			})
+		})
 	}
-	for ttl := 1300 * time.Millisecond; ttl < time.Minute; ttl += ttl / 4 {
-		check(ttl, redlock.Options{})
-	}
-	// These locks have little time left when their renewal is due, although their TTL is long.
-	const ttl = 10 * time.Second
-	for left := 750 * time.Millisecond; left < 3*time.Second; left += 250 * time.Millisecond {
-		check(ttl, redlock.Options{StopMargin: ttl - driftOf(ttl) - 2*left})
-		every := redlock.KeepAliveOptions{Every: ttl - driftOf(ttl) - time.Second - left}
-		check(ttl, redlock.Options{KeepAlive: every})
-		check(ttl, redlock.Options{KeepAlive: every, TCPKeepAlive: time.Hour}) // the connection never counts as idle
+
+	t.Run("a job that its context ends", func(t *testing.T) {
+		forEachCommand(t, stall(time.Minute), func(t *testing.T, n *network) {
+			job, err := once.New(n.client(t, nil), "job", once.Day, nil)
+			require.NoError(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			took := durationOf(func() {
+				err = job.Do(ctx, func(ctx context.Context, _ once.Period, _ *redlock.Lock) error {
+					<-ctx.Done()
+					return ctx.Err()
+				})
+			})
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+			assert.LessOrEqual(t, took, limit+slack+time.Second) // the second is for the release
+		})
+	})
+}
+
+// holdDirectly acquires lockName with a client that bypasses the network and its faults.
+func holdDirectly(t *testing.T, n *network) {
+	client, err := redlock.New([]*redis.Options{n.servers[0].Options()}, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	mustAcquire(t, client, time.Hour)
+}
+
+func TestAReleaseOnOneNodeWaitsASecondAfterItsContextAndStillDeletes(t *testing.T) {
+	type release = func(context.Context) error
+	for name, acquire := range map[string]func(*testing.T, *redlock.Client) release{
+		"a lock": func(t *testing.T, client *redlock.Client) release { return mustAcquire(t, client, time.Hour).Release },
+		"behind another release": func(t *testing.T, client *redlock.Client) release {
+			lock := mustAcquire(t, client, time.Hour)
+			return func(ctx context.Context) error {
+				go func() { assert.NoError(t, lock.Release(t.Context())) }()
+				synctest.Wait()
+				return lock.Release(ctx)
+			}
+		},
+		"a set of several batches": func(t *testing.T, client *redlock.Client) release {
+			names := make([]string, 2*redlock.MaxNames+1)
+			for i := range names {
+				names[i] = fmt.Sprint(i)
+			}
+			set, err := client.TryAcquireAll(t.Context(), names, time.Hour)
+			require.NoError(t, err)
+			return set.Release
+		},
+		"a ticket": func(t *testing.T, client *redlock.Client) release {
+			ticket, err := mustAcquire(t, client, time.Hour).Detach()
+			require.NoError(t, err)
+			return func(ctx context.Context) error { return client.ReleaseTicket(ctx, ticket) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+				release := acquire(t, n.client(t, nil))
+				n.servers[0].Hang()
+				ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+				defer cancel()
+
+				var err error
+				assert.Equal(t, 1300*time.Millisecond, durationOf(func() { err = release(ctx) }))
+				assert.ErrorIs(t, err, redlock.ErrNoQuorum)
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
+
+				n.servers[0].Resume()
+				synctest.Wait()
+				assert.Empty(t, n.servers[0].Keys())
+			})
+		})
 	}
 }

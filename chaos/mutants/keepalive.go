@@ -11,7 +11,7 @@ var keepAliveMutants = []Mutant{
 	},
 	{
 		Name: "keepalive-gives-up", Breaks: "keep-alive stops after one failed extension",
-		Edits:  []Edit{{"Lock.renew", "l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
+		Edits:  []Edit{{"Lock.renew", "l.scheduleRenewalLocked(now, max(k.Failed(&l.lease, terms, now)-spent, 0))", "_ = hit(now)"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
@@ -29,7 +29,7 @@ var keepAliveMutants = []Mutant{
 				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc (l *Lock) onTimer(",
 			},
 			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
-			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
+			{"Lock.tryExtend", "err := l.Err()", "err := unlessReleased(l.Err())"},
 			{"Lock.extendOnNodes", "l.check(start)", "unlessReleased(l.check(start))"},
 			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
 			{"Token.dispatch", "!r.Op.Deletes()", "r.Op == node.OpAcquire"},

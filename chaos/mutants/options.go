@@ -4,7 +4,7 @@ package main
 var optionsMutants = []Mutant{
 	{
 		Name: "timeout-of-the-client", Breaks: "a round uses the client's NodeTimeout instead of the per-call value",
-		Edits:  []Edit{{"acquisition.keySpec", "a.timeout", "hit(a.client.opts.NodeTimeout)"}},
+		Edits:  []Edit{{"acquisition.keySpec", "a.timeout.ForLock(a.terms)", "hit(a.client.opts.NodeTimeout)"}},
 		Trials: byTest("TestARoundTakesTheNodeTimeoutOfTheCall"), Killers: []string{killTest},
 	},
 	{
@@ -15,7 +15,12 @@ var optionsMutants = []Mutant{
 	},
 	{
 		Name: "long-wait-before-the-loss", Breaks: "an extension on one node waits so long that a dead connection is replaced too late",
-		Edits:  []Edit{{"Timeout.ForExtension", "left-recoveryTime", "hit(left)"}},
-		Trials: byTest("TestOneNodeSurvivesADeadConnectionWhereverTheShortTimeoutDoes"), Killers: []string{killTest},
+		Edits:  []Edit{{"Timeout.ForRenewal", "left-left/3", "hit(left)"}},
+		Trials: byTest("TestOneNodeKeepsALockThroughAnOutageThatEndsShortlyBeforeTheLoss"), Killers: []string{killTest},
+	},
+	{
+		Name: "hedge-after-hedge", Breaks: "a client keeps dialing its only node while that node has paused its writes",
+		Edits:  []Edit{{"conn.overtakeLocked", "c.hedge.dial = d", "_ = hit(d)"}},
+		Trials: byTest("TestASlowOnlyNodeGetsOneMoreDial"), Killers: []string{killTest},
 	},
 }

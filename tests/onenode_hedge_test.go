@@ -1,0 +1,167 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// keepsLock reports whether a lock on one node is kept alive although fault begins with its first renewal.
+func keepsLock(t *testing.T, fault oneNodeFault, ttl time.Duration, opts redlock.Options) (kept bool) {
+	withNetwork(t, 1, 10*time.Millisecond, func(t *testing.T, n *network) {
+		lock := mustAcquire(t, n.client(t, &opts), ttl)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+		n.beginAtOnce(fault)
+		time.Sleep(2 * ttl)
+		kept = lock.Err() == nil
+	})
+	return kept
+}
+
+func TestOneNodeSurvivesADeadConnectionWhereverTheShortTimeoutDoes(t *testing.T) {
+	check := func(ttl time.Duration, opts redlock.Options) {
+		t.Helper()
+		short := opts
+		short.NodeTimeout = nodeTimeout
+		require.True(t, keepsLock(t, deadConnection, ttl, short), "with 50 ms, TTL %v, %+v", ttl, opts)
+		assert.True(t, keepsLock(t, deadConnection, ttl, opts), "TTL %v, %+v", ttl, opts)
+	}
+	for ttl := 1300 * time.Millisecond; ttl < time.Minute; ttl += ttl / 4 {
+		check(ttl, redlock.Options{})
+	}
+	// These locks have little time left when their renewal is due, although their TTL is long.
+	const ttl = 10 * time.Second
+	for left := 750 * time.Millisecond; left < 3*time.Second; left += 250 * time.Millisecond {
+		check(ttl, redlock.Options{StopMargin: ttl - driftOf(ttl) - 2*left})
+		every := redlock.KeepAliveOptions{Every: ttl - driftOf(ttl) - time.Second - left}
+		check(ttl, redlock.Options{KeepAlive: every})
+		check(ttl, redlock.Options{KeepAlive: every, TCPKeepAlive: time.Hour}) // the connection never counts as idle
+	}
+}
+
+func TestOneNodeKeepsALockThroughAnOutageThatEndsShortlyBeforeTheLoss(t *testing.T) {
+	for ttl := time.Second; ttl < time.Minute; ttl += ttl / 4 {
+		left := ttl - driftOf(ttl) - min(ttl/10, time.Second) - ttl/3 // when the first renewal is due
+		assert.True(t, keepsLock(t, stall(left-150*time.Millisecond), ttl, redlock.Options{}), "a stall, TTL %v", ttl)
+		assert.True(t, keepsLock(t, partition(left-150*time.Millisecond), ttl, redlock.Options{}), "a partition, TTL %v", ttl)
+	}
+}
+
+func TestALockThatASlowNodeGrantsCanBeKeptAlive(t *testing.T) {
+	withNetwork(t, 1, 800*time.Millisecond, func(t *testing.T, n *network) {
+		lock := mustAcquire(t, n.client(t, nil), 2*time.Second)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+		time.Sleep(time.Minute)
+		requireKeyOutlasts(t, n, lock)
+	})
+}
+
+// A forwardingNode is a wrapper that passes on nothing but the command and its timeout.
+type forwardingNode struct{ node.Node }
+
+func (f forwardingNode) Send(r *node.Request) {
+	if r.Begin() {
+		f.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+	}
+}
+
+func TestAWrappedOnlyNodeReplacesADeadConnection(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		server := n.servers[0].Options()
+		server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, 0) }
+		inner, err := redlock.RedisNode(server, nil)
+		require.NoError(t, err)
+		require.NoError(t, inner.Connect(t.Context()))
+		client, err := redlock.NewFrom([]node.Node{forwardingNode{inner}}, nil)
+		require.NoError(t, err)
+		defer client.Close()
+
+		lock := mustAcquire(t, client, time.Second)
+		n.beginAtOnce(deadConnection)
+		require.NoError(t, lock.Extend(t.Context(), time.Second))
+	})
+}
+
+func TestASlowOnlyNodeGetsOneMoreDial(t *testing.T) {
+	for name, fault := range map[string]oneNodeFault{
+		"a stall":       stall(2900 * time.Millisecond),
+		"paused writes": pausedWrites(2900 * time.Millisecond),
+		"latency":       addedLatency(200 * time.Millisecond),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+				client := n.client(t, &redlock.Options{Polling: true}) // a queue would need a connection of its own
+				n.beginAtOnce(fault)
+
+				var callers sync.WaitGroup
+				for i := range 30 {
+					callers.Go(func() {
+						_, err := client.TryAcquire(t.Context(), fmt.Sprint(i), time.Minute)
+						assert.NoError(t, err)
+					})
+					time.Sleep(130 * time.Millisecond)
+				}
+				callers.Wait()
+				assert.EqualValues(t, 2, n.dials.Load())
+			})
+		})
+	}
+}
+
+func TestAHungOnlyNodeNeverHasMoreThanThreeConnectionsOfAClient(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		require.NoError(t, mustAcquire(t, client, 10*time.Second).KeepAlive(redlock.KeepAliveOptions{}))
+		n.servers[0].Hang()
+
+		var callers sync.WaitGroup
+		for i := range 300 {
+			callers.Go(func() {
+				_, err := client.TryAcquire(t.Context(), fmt.Sprint(i), 2*time.Second)
+				assert.ErrorIs(t, err, redlock.ErrNoQuorum)
+			})
+			time.Sleep(100 * time.Millisecond)
+			synctest.Wait()
+			require.LessOrEqual(t, n.dials.Load()-n.hangUps.Load(), int64(3))
+		}
+		callers.Wait()
+		assert.LessOrEqual(t, n.dials.Load(), int64(45), "one per second, and a few before the lock is lost")
+	})
+}
+
+func TestASlowPingKeepsTheOnlyWorkingConnection(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		time.Sleep(time.Minute)
+		n.setFault(func(p packet) fate { return fate{delay: 400 * time.Millisecond, cut: p.conn > 1} })
+		requireKeyOutlasts(t, n, mustAcquire(t, client, time.Minute))
+	})
+}
+
+func TestACommandThatIsNotRepeatedWaitsForItsSlowConnection(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		ticket, err := mustAcquire(t, client, time.Minute).Detach()
+		require.NoError(t, err)
+
+		n.beginAt(2, slowConnection(300*time.Millisecond)) // the exchange follows the check
+		_, err = client.Resume(t.Context(), ticket, time.Minute)
+		require.NoError(t, err)
+
+		n.beginAtOnce(slowConnection(900 * time.Millisecond))
+		_, err = client.TryAcquire(t.Context(), "other", time.Minute, func(o *redlock.Options) { o.NodeTimeout = time.Second })
+		require.NoError(t, err)
+	})
+}
