@@ -80,8 +80,7 @@ var checks = []check{
 		fix: "Enable the commands in the server's configuration or the provider's console, or use another server."},
 	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Require a password, and create a dedicated user for locks."},
 	{id: "power", see: "An ACL", needs: []string{"power"}, each: power, fix: "Create a dedicated user with only the permissions that locks need."},
-	{id: "latency", writes: true, see: "Errors and alerts", needs: []string{"writes"}, all: latency,
-		fix: "Reduce the latency, or raise -node-timeout and Options.NodeTimeout to the value from redlock plan."},
+	{id: "latency", writes: true, see: "Errors and alerts", needs: []string{"writes"}, all: latency},
 	{id: "slow", see: "Errors and alerts", wants: []string{"latest_fork_usec", "latencystats"}, each: slow,
 		fix: "Use dedicated servers for locks. CONFIG RESETSTAT, where available, resets the statistics."},
 }

@@ -67,7 +67,8 @@ FINDINGS:
    commands     the server has disabled a required command
    power        the lock user can run FLUSHALL or CONFIG SET
    open         a node requires no password
-   latency      writes are slow compared with the node timeout
+   latency      writes are slow compared with the node timeout; by default,
+                the limit for one node is 1s, or less with a short -ttl
    slow         a command, a fork or the disk has blocked a server
    unread       a missing permission or an error prevented a check
    hidden       the server hides a setting from every user

@@ -10,11 +10,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/lease"
 )
 
 // healthy returns the facts of n correctly configured masters.
 func healthy(n int) *fleet {
-	f := &fleet{prefix: "locks:", ttl: time.Minute, nodeTimeout: 50 * time.Millisecond}
+	f := &fleet{prefix: "locks:", ttl: time.Minute, timeout: lease.NewTimeout(0, n)}
 	for i := range n {
 		run := fmt.Sprintf("%040d", i)
 		f.masters = append(f.masters, &master{
@@ -134,6 +136,39 @@ func TestFactsAreJudged(t *testing.T) {
 			assert.Empty(t, found, c.fault)
 		} else if assert.Len(t, found, 1, c.fault) {
 			assert.Equal(t, c.want, found[0].Level+" "+found[0].ID, c.fault)
+		}
+	}
+}
+
+func TestTheLongTimeoutOfOneNodeDoesNotHideASlowServer(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		ttl, explicit, delay time.Duration
+		want                 string // a pattern for the latency finding
+		isBlocked            bool   // a fork or a command of that length is reported
+	}{
+		{ttl: 30 * time.Second, delay: 500 * ms, want: "^$"},
+		{ttl: 30 * time.Second, delay: 501 * ms, want: "^warn .* half the limit of 1s .* Reduce the latency.$"},
+		{ttl: 30 * time.Second, delay: 1001 * ms, want: "^fail .* Reduce the latency.$", isBlocked: true},
+		{ttl: 2 * time.Second, delay: 200 * ms, want: "^$"},
+		{ttl: time.Second, delay: 450 * ms, want: "^fail .* or use a longer TTL.$", isBlocked: true},
+		{ttl: time.Second, explicit: 50 * ms, delay: 70 * ms, want: "^fail .* node timeout of 50ms .* unset", isBlocked: true},
+	} {
+		f := healthy(1)
+		f.ttl, f.timeout = c.ttl, lease.NewTimeout(c.explicit, 1)
+		f.masters[0].writeTimes = []time.Duration{c.delay}
+		var said string
+		for _, x := range latency(f, f.masters) {
+			said = x.Level + " " + x.Text + " " + x.Fix
+		}
+		assert.Regexp(t, c.want, said, c)
+
+		for _, m := range []*master{
+			{slowest: command{"keys", c.delay}},
+			{facts: map[string]string{"latest_fork_usec": fmt.Sprint(c.delay.Microseconds())}},
+		} {
+			level, _ := slow(f, m)
+			assert.Equal(t, c.isBlocked, level == warn, c)
 		}
 	}
 }

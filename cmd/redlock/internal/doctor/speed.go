@@ -11,26 +11,62 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
-// latency compares each master's p99 write latency with the node timeout. The check fails only if
+// latencyLimit returns the longest acceptable delay of a reply, which is usually the node timeout.
+//
+// The default timeout for one node is meant for rare stalls, and would hide a slow server. Its limit
+// is a second, or less if the acquisition and the first renewal would not fit into the lock's window.
+func (f *fleet) latencyLimit() time.Duration {
+	if !f.timeout.OneNodeRule() {
+		return f.timeout.Node
+	}
+	window := cost.Workload{TTL: f.ttl}.Terms().Window()
+	return min(time.Second, max(window/2, time.Millisecond)).Truncate(time.Millisecond)
+}
+
+// latency compares each master's p99 write latency with latencyLimit. The check fails only if
 // the fast nodes are too few for a quorum.
 func latency(f *fleet, known []*master) []finding {
 	slowerThan := func(limit time.Duration) []*master {
 		return slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return m.percentile(0.99) <= limit })
 	}
-	spare := f.size() - f.quorum()
-	slow, nearly := slowerThan(f.nodeTimeout), slowerThan(f.nodeTimeout/2)
-	const text = "p99 write latency exceeds "
+	spare, limit := f.size()-f.quorum(), f.latencyLimit()
+	slow, nearly := slowerThan(limit), slowerThan(limit/2)
+
+	limitText := fmt.Sprintf("the node timeout of %v", limit)
+	if f.timeout.OneNodeRule() {
+		limitText = fmt.Sprintf("the limit of %v for one node and -ttl %v", limit, f.ttl)
+	}
+	report := func(level string, masters []*master, exceeded string) []finding {
+		return []finding{{Level: level, Nodes: names(masters), Text: "p99 write latency exceeds " + exceeded, Fix: f.latencyFix()}}
+	}
+
 	switch {
 	case len(perNode(slow)) > spare:
-		return []finding{{Level: fail, Nodes: names(slow), Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
+		return report(fail, slow, limitText)
 	case len(slow) > 0:
-		return []finding{{Level: warn, Nodes: names(slow), Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
+		return report(warn, slow, limitText)
 	case len(perNode(nearly)) > spare:
-		return []finding{{Level: warn, Nodes: names(nearly), Text: fmt.Sprintf("%shalf the node timeout of %v", text, f.nodeTimeout)}}
+		return report(warn, nearly, "half "+limitText)
 	default:
 		return nil
+	}
+}
+
+// latencyFix never advises a timeout for one node, because any explicit value turns off the rule of
+// package onenode.
+func (f *fleet) latencyFix() string {
+	switch {
+	case f.size() > 1:
+		return "Reduce the latency, or raise -node-timeout and Options.NodeTimeout to the value from redlock plan."
+	case !f.timeout.OneNodeRule():
+		return "Reduce the latency, or leave -node-timeout and Options.NodeTimeout unset: the default for one node waits up to 3s."
+	case f.latencyLimit() < time.Second:
+		return "Reduce the latency, or use a longer TTL."
+	default:
+		return "Reduce the latency."
 	}
 }
 
@@ -61,9 +97,9 @@ func (r *reader) readCommands(ctx context.Context) {
 func slow(f *fleet, m *master) (level, text string) {
 	fork := time.Duration(m.number("latest_fork_usec")) * time.Microsecond
 	switch stalls := m.number("aof_delayed_fsync"); {
-	case m.slowest.took > f.nodeTimeout:
+	case m.slowest.took > f.latencyLimit():
 		return warn, fmt.Sprintf("the command %s blocked the server for %v", display.Text(m.slowest.name), m.slowest.took.Round(time.Millisecond))
-	case fork > f.nodeTimeout:
+	case fork > f.latencyLimit():
 		return warn, fmt.Sprintf("the last fork blocked the server for %v", fork.Round(time.Millisecond))
 	case stalls > 0:
 		return warn, fmt.Sprintf("aof_delayed_fsync is %d: a slow disk has delayed writes", stalls)

@@ -67,8 +67,9 @@ library keeps its connections open, whereas each redlock run connects anew.
 
 Without -rtt, plan measures the write latency of the nodes in -nodes. It
 writes a probe key (the prefix plus "redlock-doctor:...") to each node and
-then deletes it. If -nodes has only one node, plan advises a long node
-timeout, also with -rtt, because no other node can answer during a stall.
+then deletes it. If -nodes has only one node, plan leaves the node timeout
+unset, also with -rtt. The default then waits up to 3s and retries brief
+failures, and any explicit value turns that off.
 
 TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
 before an extension is due, and nodes are assumed to fail independently. The

@@ -12,7 +12,12 @@ import (
 type User struct {
 	NodeTimeout time.Duration
 	Grace       time.Duration // the time from SIGTERM to SIGKILL in redlock run; 0 for a Go program
+
+	slowReply time.Duration // replaces a shorter NodeTimeout as the time allowed for a reply
 }
+
+// replyTime returns the time that a plan allows for one reply.
+func (u User) replyTime() time.Duration { return max(u.NodeTimeout, u.slowReply) }
 
 // Slack returns the time that "redlock run" reserves at the end of the lease, in addition to the
 // grace period, for killing the job and releasing the lock.
@@ -44,21 +49,21 @@ func (u User) ShortestTTL() time.Duration {
 // begins just before an extension is due, and leaves time for one extension afterwards.
 func (u User) Survives(ttl time.Duration) time.Duration {
 	w := u.Workload(ttl, 0)
-	return w.Terms().Window() - w.Every() - recoveryTimeouts*u.NodeTimeout
+	return w.Terms().Window() - w.Every() - recoveryTimeouts*u.replyTime()
 }
 
-// recoveryTimeouts is the number of node timeouts allowed for the first extension after an outage.
+// recoveryTimeouts is the number of reply times allowed for the first extension after an outage.
 // It covers reconnecting and the retry backoff, which is up to a quarter of the remaining time.
 const recoveryTimeouts = 3
 
-// timeoutsPerTTL is the shortest recommended TTL, in node timeouts.
+// timeoutsPerTTL is the shortest recommended TTL, in reply times.
 const timeoutsPerTTL = 10
 
 // LeastTTL returns the shortest TTL with which a lock survives the outage, rounded up to the given
 // step. It returns 0 if that TTL would exceed the given maximum.
 func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	for ttl := step; ttl <= most; ttl += step {
-		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.NodeTimeout && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
+		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.replyTime() && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
 			return ttl
 		}
 	}
@@ -67,10 +72,8 @@ func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 
 // NodeTimeout returns the recommended node timeout, given the tail latency of a quorum.
 func NodeTimeout(slowest time.Duration) time.Duration {
-	return min(max(3*slowest, 5*time.Millisecond), longestNodeTimeout).Round(time.Millisecond)
+	return min(max(3*slowest, 5*time.Millisecond), time.Second).Round(time.Millisecond)
 }
-
-const longestNodeTimeout = time.Second
 
 // Fixed returns a TTL for a job that does not extend its lock. It returns 0 if the job's duration
 // varies too much, because a TTL for the longest run would block the lock too long after a crash.

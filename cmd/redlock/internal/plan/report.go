@@ -18,7 +18,7 @@ func (p *plan) print(w io.Writer) error {
 	p.printTimings(t)
 	p.printFleets(t)
 	var timeoutOption, timeoutFlag string
-	if p.advice != oneNodeDefault {
+	if !s.hasOneNode() {
 		timeoutOption = "NodeTimeout: " + inGo(p.NodeTimeout) + ", "
 		timeoutFlag = " -node-timeout " + p.NodeTimeout.String()
 	}
@@ -44,16 +44,14 @@ err = client.Do(ctx, "NAME", %s, work)
 
 func (p *plan) printNodeTimeout(t io.Writer) {
 	tail := rounded(p.settings.rtt.most)
-	switch p.advice {
-	case oneNodeDefault:
-		fmt.Fprintf(t, "node timeout %v: the default for one node, which suits a tail write latency of %v; leave it unset", p.NodeTimeout, tail)
-	case oneSlowNode:
-		fmt.Fprintf(t, "node timeout %v: for one node with a tail write latency of %v", p.NodeTimeout, tail)
-	case fromLatency:
-		fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, tail)
-		if p.NodeTimeout > millis(50*time.Millisecond) {
-			fmt.Fprint(t, "; typical values are 5ms to 50ms")
-		}
+	if p.settings.hasOneNode() {
+		fmt.Fprintf(t, "node timeout %v: the default for one node; leave it unset (the tail write latency is %v)", p.NodeTimeout, tail)
+		return
+	}
+
+	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, tail)
+	if p.NodeTimeout > millis(50*time.Millisecond) {
+		fmt.Fprint(t, "; typical values are 5ms to 50ms")
 	}
 }
 

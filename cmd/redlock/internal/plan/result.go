@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/onenode"
 )
 
 const minutesAYear = 365 * 24 * 60
@@ -26,36 +27,28 @@ type plan struct {
 	LossGuard   millis   `json:"loss_guard_ms,omitempty"`
 	LossDelay   millis   `json:"loss_delay_ms,omitempty"`
 	Fleets      []fleet  `json:"fleets"`
-	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard does not meet
+	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl, -loss-guard or the latency does not meet
 
 	settings *settings
-	advice   timeoutAdvice
 }
 
-// A timeoutAdvice says how a plan has chosen its node timeout.
-type timeoutAdvice uint8
-
-const (
-	fromLatency    timeoutAdvice = iota // a multiple of the tail latency
-	oneNodeDefault                      // the flag and the option stay unset
-	oneSlowNode                         // the longest timeout
-)
-
-// nodeTimeout returns the node timeout with which to calculate the plan.
-//
-// A client with one node has no other node to turn to, so a short timeout would only turn stalls into
-// errors. Its default is long, but shrinks to 50 ms in the last second before a lock is lost. A slower
-// node needs an explicit timeout, or it could not extend the lock at the end of an outage.
-func (s *settings) nodeTimeout() (time.Duration, timeoutAdvice) {
+// hasOneNode reports whether the plan is for one node. Such a plan never advises a node timeout,
+// because any explicit value turns off the rule of package onenode.
+func (s *settings) hasOneNode() bool {
 	nodes, _ := s.masters.Nodes() // with -rtt, they are optional
-	switch {
-	case len(nodes) != 1:
-		return NodeTimeout(s.rtt.most), fromLatency
-	case s.rtt.most < lease.DefaultNodeTimeout:
-		return max(NodeTimeout(s.rtt.most), lease.DefaultNodeTimeout), oneNodeDefault
-	default:
-		return longestNodeTimeout, oneSlowNode
+	return len(nodes) == 1
+}
+
+// users returns the two holders that a plan describes.
+func (s *settings) users() (library, run User) {
+	library = User{NodeTimeout: NodeTimeout(s.rtt.most)}
+	if s.hasOneNode() {
+		library = User{NodeTimeout: lease.DefaultNodeTimeout, slowReply: min(3*s.rtt.most, onenode.MaxWait).Round(time.Millisecond)}
 	}
+
+	run = library
+	run.Grace = s.grace
+	return library, run
 }
 
 // A timing describes a lock with a given TTL.
@@ -90,13 +83,12 @@ type commands struct {
 }
 
 func (s *settings) plan() (p *plan, err error) {
-	timeout, advice := s.nodeTimeout()
-	library, run := User{NodeTimeout: timeout}, User{NodeTimeout: timeout, Grace: s.grace}
-	p = &plan{Version: 1, NodeTimeout: millis(timeout), Fixed: millis(Fixed(s.job.usual, s.job.most)), settings: s, advice: advice}
+	library, run := s.users()
+	p = &plan{Version: 1, NodeTimeout: millis(library.NodeTimeout), Fixed: millis(Fixed(s.job.usual, s.job.most)), settings: s}
 	if p.Library, err = s.timing(library); err != nil {
 		return nil, err
 	}
-	if advice == oneNodeDefault {
+	if s.hasOneNode() {
 		p.NodeTimeout = millis(lease.NewTimeout(0, 1).ForLock(p.Library.job.Terms()))
 	}
 	longest := time.Duration(p.Library.TTL)
@@ -132,6 +124,10 @@ func (s *settings) plan() (p *plan, err error) {
 	if s.ttl > 0 {
 		p.Warnings = s.warnings(library, run)
 	}
+	if s.hasOneNode() && s.rtt.most >= time.Duration(p.NodeTimeout) {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("calls time out after %v, so they fail at a tail write latency of %v: reduce the latency",
+			p.NodeTimeout, rounded(s.rtt.most)))
+	}
 	if s.masters.LossGuard > 0 {
 		p.addLossGuard(longest)
 	}
@@ -142,7 +138,7 @@ func (s *settings) timing(u User) (*timing, error) {
 	ttl := s.ttl
 	if ttl == 0 {
 		if ttl = u.LeastTTL(s.outage, s.crashWait, step); ttl == 0 {
-			return nil, s.infeasible(u.NodeTimeout)
+			return nil, s.infeasible()
 		}
 	}
 	validity, err := redlock.Validity(ttl, s.rtt.usual, redlock.DefaultDrift())
@@ -196,8 +192,12 @@ func (s *settings) warnings(library, run User) (all []string) {
 	} else {
 		checkOutage(run, "redlock run")
 	}
-	if least := timeoutsPerTTL * library.NodeTimeout; s.ttl < least {
-		warn("is shorter than %d node timeouts: use at least %s", timeoutsPerTTL, short(least))
+	if least := timeoutsPerTTL * library.replyTime(); s.ttl < least {
+		if s.hasOneNode() {
+			warn("leaves little time for slow replies: use at least %s", short(least))
+		} else {
+			warn("is shorter than %d node timeouts: use at least %s", timeoutsPerTTL, short(least))
+		}
 	}
 	if s.ttl > s.crashWait {
 		warn("blocks the lock for longer than -crash-wait %s after a crash: lower -ttl", short(s.crashWait))
@@ -207,13 +207,17 @@ func (s *settings) warnings(library, run User) (all []string) {
 
 // infeasible returns the error for requirements that no TTL meets. It suggests a shorter outage
 // only if that would give a plan for both the library and redlock run.
-func (s *settings) infeasible(nodeTimeout time.Duration) error {
-	library, run := User{NodeTimeout: nodeTimeout}, User{NodeTimeout: nodeTimeout, Grace: s.grace}
+func (s *settings) infeasible() error {
+	library, run := s.users()
 	longest := s.crashWait.Truncate(step)
 	outage := min(library.Survives(longest), run.Survives(longest)).Truncate(100 * time.Millisecond)
 	if outage <= 0 || library.LeastTTL(outage, longest, step) == 0 || run.LeastTTL(outage, longest, step) == 0 {
-		return exit.Errorf(exit.Usage, "-crash-wait %s is too short for any TTL (a multiple of %v) with -grace %s and a node timeout of %v: raise -crash-wait",
-			short(s.crashWait), step, short(s.grace), nodeTimeout)
+		speed := fmt.Sprintf("a node timeout of %v", library.NodeTimeout)
+		if s.hasOneNode() {
+			speed = fmt.Sprintf("a tail write latency of %v", rounded(s.rtt.most))
+		}
+		return exit.Errorf(exit.Usage, "-crash-wait %s is too short for any TTL (a multiple of %v) with -grace %s and %s: raise -crash-wait",
+			short(s.crashWait), step, short(s.grace), speed)
 	}
 	return exit.Errorf(exit.Usage, "no TTL up to -crash-wait %s survives -outage %s: raise -crash-wait, or lower -outage to %s",
 		short(s.crashWait), short(s.outage), short(outage))
