@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -66,4 +67,19 @@ func TestSoakTheJobIsDeadBeforeItsLockExpiresOnOneHungNode(t *testing.T) {
 	require.NoError(t, err)
 	expiry := asked.Add(time.Duration(left.(int64)) * time.Millisecond)
 	assert.Less(t, last.ModTime(), expiry, "the job outlived its lock")
+}
+
+func TestSoakSIGTERMDoesNotWaitLongForOneHungNode(t *testing.T) {
+	soak.Only(t)
+	for _, line := range []string{"run lock", "once -period day job"} {
+		server := process.Nodes(t, 1, process.Config{})[0]
+		c := onOneNode(t, server.Addr(), append(strings.Fields(line), "sh", "-c", "echo; exec sleep 60")...).start()
+		c.awaitJob(t)
+		require.NoError(t, server.Pause())
+
+		timing, began := soak.Begin(t), time.Now()
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+		assert.Equal(t, int(syscall.SIGTERM)-256, c.end(), line)
+		assert.Less(timing, time.Since(began), 3200*time.Millisecond, line)
+	}
 }
