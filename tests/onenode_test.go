@@ -216,11 +216,14 @@ func TestAHolderLearnsOnTimeThatItsOnlyNodeHangs(t *testing.T) {
 	const ttl = 30 * time.Second
 	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
 		client := n.client(t, nil)
+		var lostAt time.Time
 		err := client.Do(t.Context(), lockName, ttl, func(ctx context.Context, _ *redlock.Lock) error {
 			n.servers[0].Hang()
 			assert.Equal(t, ttl-driftOf(ttl)-time.Second, durationOf(func() { <-ctx.Done() }))
+			lostAt = time.Now()
 			return nil
 		})
+		assert.Less(t, time.Since(lostAt), 1500*time.Millisecond, "the release of a lost lock")
 		assert.ErrorIs(t, err, redlock.ErrLost)
 	})
 }

@@ -44,12 +44,13 @@ func (k *Key) Release(markerTTL time.Duration) *Release {
 	return r
 }
 
-// initRelease plans r. Its timeout allows for extensions beyond the TTL of the acquisition.
+// initRelease plans r, after Retire. The only node may take as long as the lock could still be used,
+// but at least a second, so that a release at the end of the validity also outlasts a stall.
 func (k *Key) initRelease(r *Release, command node.Command) {
-	t := &k.tracker
+	t, nodes := &k.tracker, k.nodes()
 	r.init(t, r, roundstate.Release, command)
-	if t.oneNodeRule {
-		r.setTimeout(max(t.timeout, min(t.keyLife(), k.nodes().ReplyTimeout)))
+	if t.oneNodeRule && t.validTo != 0 {
+		r.setTimeout(min(max(t.validTo-nodes.Now(), time.Second), nodes.ReplyTimeout))
 	}
 }
 
