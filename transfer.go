@@ -227,10 +227,13 @@ func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 
 	limit, cancel := withGrace(ctx, c.timeout, releaseGrace)
 	defer cancel()
+	tried := false
 	return repeatUntil(ctx, limit, c.timeout, func() error {
-		if connectWait == 0 { // the previous try may have lost its connection
+		if tried { // the previous try may have lost its connection
 			connectWait, _ = c.nodes.AwaitQuorum(ctx, c.nodes.Activity.Closed, c.opts.ConnectTimeout)
 		}
+		tried = true
+
 		found := key.Release(0).Wait(limit)
 		if found.Err != nil && c.nodes.Activity.IsClosed() {
 			return errClosed

@@ -71,6 +71,9 @@ var (
 	resetAfterExecution  = applyTo(fate{cut: true}, func(first, p packet, _ time.Duration) bool { return p.conn == first.conn && !p.toServer })
 	deadConnection       = applyTo(fate{copies: -1}, func(first, p packet, _ time.Duration) bool { return p.conn == first.conn })
 	deadReturnPath       = applyTo(fate{copies: -1}, func(first, p packet, _ time.Duration) bool { return p.conn == first.conn && !p.toServer })
+
+	// slowSets delays only some commands, as a proxy with one slow backend does.
+	slowSets = applyTo(fate{delay: 300 * time.Millisecond}, func(_, p packet, _ time.Duration) bool { return p.contains("\r\nset\r\n") })
 )
 
 func addedLatency(roundTrip time.Duration) oneNodeFault {

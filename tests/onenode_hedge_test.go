@@ -59,6 +59,23 @@ func TestOneNodeKeepsALockThroughAnOutageThatEndsShortlyBeforeTheLoss(t *testing
 	}
 }
 
+func TestOneNodeKeepsALockAlthoughEveryRenewalFindsADeadConnection(t *testing.T) {
+	for _, ttl := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 30 * time.Second} {
+		withNetwork(t, 1, 10*time.Millisecond, func(t *testing.T, n *network) {
+			lock := mustAcquire(t, n.client(t, &redlock.Options{Trace: &redlock.Trace{
+				Extended: func(_ context.Context, info redlock.ExtendedInfo) {
+					if info.Err == nil {
+						n.beginAtOnce(deadConnection)
+					}
+				},
+			}}), ttl)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			time.Sleep(10 * ttl)
+			requireKeyOutlasts(t, n, lock)
+		})
+	}
+}
+
 func TestALockThatASlowNodeGrantsCanBeKeptAlive(t *testing.T) {
 	withNetwork(t, 1, 800*time.Millisecond, func(t *testing.T, n *network) {
 		lock := mustAcquire(t, n.client(t, nil), 2*time.Second)

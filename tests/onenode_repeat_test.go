@@ -27,6 +27,7 @@ var briefFaults = map[string]oneNodeFault{
 	"a dead connection":        deadConnection,
 	"lost replies":             deadReturnPath,
 	"a slow connection":        slowConnection(200 * time.Millisecond),
+	"slow acquisitions":        slowSets,
 	"writes paused for 300 ms": pausedWrites(300 * time.Millisecond),
 	"LOADING for 140 ms":       errorReplies("LOADING Redis is loading the dataset in memory", 140*time.Millisecond),
 	"READONLY for 100 ms":      errorReplies("READONLY You can't write against a read only replica.", 100*time.Millisecond),

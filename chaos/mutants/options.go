@@ -20,7 +20,7 @@ var optionsMutants = []Mutant{
 	},
 	{
 		Name: "hedge-after-hedge", Breaks: "a client keeps dialing its only node while that node has paused its writes",
-		Edits:  []Edit{{"conn.overtakeLocked", "c.hedge.dial = d", "_ = hit(d)"}},
+		Edits:  []Edit{{"conn.overtakeLocked", "onenode.MaxWait + onenode.Interval", "hit[time.Duration](0)"}},
 		Trials: byTest("TestASlowOnlyNodeGetsOneMoreDial"), Killers: []string{killTest},
 	},
 }

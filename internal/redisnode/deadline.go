@@ -116,7 +116,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 	s.queue.deleteFunc(scan.expireUnsent)
 
 	switch {
-	case c.hasHedgeFailedLocked(scan.results):
+	case c.hasHedgeFailedLocked(scan):
 		// The hedge may be as dead as this connection. Without a connection, further calls dial again.
 		s.redial.silentAt = scan.now
 		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)

@@ -19,8 +19,9 @@ const maxOneNodeDials = 2
 
 // A hedge is the state of a connection's second dial.
 type hedge struct {
-	after time.Duration // the silence that starts the dial
-	dial  *dialing      // the dial that has started since the latest reply, or nil
+	after     time.Duration // the silence that starts the dial
+	notBefore time.Time     // see overtakeLocked
+	dial      *dialing      // the dial that has started since the latest reply, or nil
 }
 
 // An overtakenError ends the requests of a connection whose hedge has answered first. It counts as
@@ -62,7 +63,8 @@ func (c *conn) hedgeLocked(scan *deadlineScan) {
 	if c.isRetiredLocked() || c.hedge.dial != nil || !slices.ContainsFunc(c.inFlight.all(), s.isRepeatable) {
 		return
 	}
-	if scan.hasPassed(later(scan.silentSince, c.heard).Add(c.hedge.after)) {
+	due := later(scan.silentSince, c.heard).Add(c.hedge.after)
+	if scan.hasPassed(later(due, c.hedge.notBefore)) {
 		c.hedge.dial = s.dialLocked(0)
 	}
 }
@@ -77,7 +79,8 @@ func (c *conn) endHedgeLocked(sent time.Time) {
 		d.cancel()
 		s.redial.ended(d) // at once, so that no request waits for a cancelled dial
 	}
-	c.hedge = hedge{after: s.hedgeAfter(c.heard.Sub(sent))}
+	c.hedge.dial = nil
+	c.hedge.after = s.hedgeAfter(c.heard.Sub(sent))
 	c.watchHedgeLocked(c.heard)
 }
 
@@ -88,9 +91,9 @@ func (c *conn) overtakeLocked(d *dialing) []result {
 	if old == nil || old.hedge.dial != d || old.hasInput() {
 		return nil
 	}
-	// The server may answer handshakes but not requests, as during CLIENT PAUSE WRITE. Another hedge
-	// would then overtake c too.
-	c.hedge.dial = d
+	// The server may answer handshakes but delay requests, as during CLIENT PAUSE WRITE. Further hedges
+	// would then overtake every repetition, so the repetitions get their full timeout.
+	c.hedge.notBefore = time.Now().Add(onenode.MaxWait + onenode.Interval)
 	return old.abandonLocked(overtakenError{})
 }
 
@@ -105,9 +108,10 @@ func (c *conn) abandonLocked(cause error) (results []result) {
 	return append(results, c.retireLocked(cause)...)
 }
 
-// hasHedgeFailedLocked reports whether a repeatable call has timed out in spite of a hedge.
-func (c *conn) hasHedgeFailedLocked(timedOut []result) bool {
-	return c.hedge.dial != nil && slices.ContainsFunc(timedOut, func(r result) bool {
+// hasHedgeFailedLocked reports whether a repeatable call has timed out in spite of a recent hedge.
+func (c *conn) hasHedgeFailedLocked(scan *deadlineScan) bool {
+	hasHedged := c.hedge.dial != nil || scan.now.Before(c.hedge.notBefore)
+	return hasHedged && slices.ContainsFunc(scan.results, func(r result) bool {
 		return c.sender.isRepeatable(r.call) && !r.r.IsAnswered() // an answered request was withdrawn
 	})
 }
