@@ -346,3 +346,44 @@ func TestAReleaseOnOneNodeWaitsASecondAfterItsContextAndStillDeletes(t *testing.
 		})
 	}
 }
+
+func TestAProcessThatExitsDuringAStallOfItsOnlyNodeHasSentItsDeletes(t *testing.T) {
+	const ttl = 30 * time.Second
+	for name, use := range map[string]func(t *testing.T, client *redlock.Client, hang func()) error{
+		"an acquisition that gives up": func(t *testing.T, client *redlock.Client, hang func()) error {
+			hang()
+			_, err := client.TryAcquire(shortContext(t), lockName, ttl)
+			return err
+		},
+		"an acquisition that times out": func(t *testing.T, client *redlock.Client, hang func()) error {
+			hang()
+			_, err := client.TryAcquire(t.Context(), lockName, ttl)
+			return err
+		},
+		"a release behind an extension": func(t *testing.T, client *redlock.Client, hang func()) error {
+			lock := mustAcquire(t, client, ttl)
+			hang()
+			require.Error(t, lock.Extend(shortContext(t), ttl))
+			return lock.Release(shortContext(t))
+		},
+	} {
+		for _, fencing := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, fencing %v", name, fencing), func(t *testing.T) {
+				withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+					client := n.client(t, &redlock.Options{Fencing: fencing})
+					var sent atomic.Int32
+					require.Error(t, use(t, client, func() {
+						n.setFault(func(p packet) fate {
+							if p.isLockCommand() {
+								sent.Add(1)
+							}
+							return fate{copies: -1}
+						})
+					}))
+					require.Error(t, client.Shutdown(shortContext(t)))
+					assert.EqualValues(t, 2, sent.Load(), "the unanswered command and its delete")
+				})
+			})
+		}
+	}
+}

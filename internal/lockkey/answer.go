@@ -19,9 +19,15 @@ type ballot struct {
 // Answered implements node.Receiver. It is called twice if a node replies after round.timeOut has
 // already answered in its place.
 func (r *round) Answered(answered *node.Request, a node.Answer) {
-	t, req := r.tracker, &r.requests[answered.Index]
+	req := &r.requests[answered.Index]
 	a = nodeset.Sanitize(a)
 	b := r.observe(req, a) // first, because the deciding vote wakes the caller
+	r.count(req, a, b)
+}
+
+// count applies an answer and its ballot to the round.
+func (r *round) count(req *request, a node.Answer, b ballot) {
+	t := r.tracker
 	event := roundstate.Answer{Node: req.Index, Vote: a.Vote, Ballot: r.voteOf(&b.Answer), TimedOut: errors.Is(a.Err, node.ErrTimeout)}
 
 	t.mu.Lock()

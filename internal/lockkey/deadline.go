@@ -49,6 +49,18 @@ func (r *round) onDeadline() {
 	r.after(r.localAllowance(), r.failOverloaded)
 }
 
+// giveUp soon ends the wait for a request that nobody needs, but that was already sent to a client's only
+// node. The delete that waits for it would otherwise be sent after the long timeout, when the process may
+// have exited. The node's answer then counts as late.
+func (r *round) giveUp(req *request) {
+	if !r.tracker.oneNodeRule || req.Op == node.OpQueue || req.Op.Deletes() {
+		return
+	}
+	r.after(r.nodes().NodeTimeout, func() {
+		r.count(req, node.Answer{Vote: node.VoteUnknown}, ballot{Answer: timedOut})
+	})
+}
+
 // expire ends the wait for the nodes in failed, and for custom nodes that do not time their own
 // requests.
 func (r *round) expire(failed nodeset.Mask) {

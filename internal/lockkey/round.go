@@ -115,7 +115,9 @@ func (r *round) Do(a roundstate.Action) {
 	case roundstate.Send:
 		r.send(req, a)
 	case roundstate.Withdraw:
-		req.Withdraw(node.ErrWithdrawn)
+		if !req.Withdraw(node.ErrWithdrawn) {
+			r.giveUp(req)
+		}
 	case roundstate.WithdrawUnneeded:
 		req.Withdraw(nodes.Errors.NotAsked)
 	case roundstate.WithdrawSuspect:

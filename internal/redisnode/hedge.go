@@ -12,7 +12,7 @@ import (
 // therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
 // server answers the old connection first, because a handshake takes at least two round trips.
 //
-// There is one hedge until the server replies again or a request times out.
+// There is one hedge until the server replies again or the connection is retired.
 
 // maxOneNodeDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
 const maxOneNodeDials = 2
@@ -108,12 +108,21 @@ func (c *conn) abandonLocked(cause error) (results []result) {
 	return append(results, c.retireLocked(cause)...)
 }
 
-// hasHedgeFailedLocked reports whether a repeatable call has timed out in spite of a recent hedge.
+// hasHedgeFailedLocked reports whether an extension has timed out in spite of a recent hedge. Its lock
+// cannot wait for maxSilence. After an acquisition, the rollback needs this connection.
 func (c *conn) hasHedgeFailedLocked(scan *deadlineScan) bool {
 	hasHedged := c.hedge.dial != nil || scan.now.Before(c.hedge.notBefore)
 	return hasHedged && slices.ContainsFunc(scan.results, func(r result) bool {
-		return c.sender.isRepeatable(r.call) && !r.r.IsAnswered() // an answered request was withdrawn
+		isWithdrawn := r.r.IsAnswered()
+		return r.r.Op == node.OpExtend && c.sender.isRepeatable(r.call) && !isWithdrawn
 	})
+}
+
+// isUrgentLocked reports whether next is a delete that must not wait for an earlier script on its key,
+// because the server is stalled and the process may exit before that script times out.
+func (c *conn) isUrgentLocked(next *call, now time.Time) bool {
+	s := c.sender
+	return next.r.Op.Deletes() && s.isRepeatable(*next) && now.Sub(c.silentSinceLocked(now)) >= s.settings.NodeTimeout
 }
 
 // abandon ends the requests that should not wait for a server that is no longer the master.

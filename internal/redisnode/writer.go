@@ -143,7 +143,9 @@ func (c *conn) appendQueuedLocked(batch []byte, extensionsOnly bool, now time.Ti
 			break
 		}
 		next := queue.pop()
-		if c.order.hold(&next) {
+		if c.isUrgentLocked(&next, now) {
+			next.withSource = true // c.order does not track an EVAL
+		} else if c.order.hold(&next) {
 			// An EVALSHA for the same key is in flight and may have to be repeated. This call
 			// must not overtake it, and returns to the queue when the EVALSHA has ended.
 			continue
