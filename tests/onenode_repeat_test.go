@@ -175,6 +175,24 @@ func TestARepeatedAcquisitionDoesNotTakeItsDelayedKeyForAHolder(t *testing.T) {
 	}
 }
 
+func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
+	for _, reply := range []string{"LOADING data", "READONLY replica"} {
+		for length := time.Second; length < 5*time.Second; length += 170 * time.Millisecond {
+			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				lock := mustAcquire(t, client, time.Minute)
+				n.beginAtOnce(errorReplies(reply, length))
+				recovered := time.After(length)
+				require.ErrorIs(t, lock.Release(t.Context()), redlock.ErrNoQuorum) // its key stays
+				<-recovered
+
+				_, err := client.TryAcquire(t.Context(), lockName, time.Minute)
+				assert.NoError(t, err, "%s for %v", reply, length)
+			})
+		}
+	}
+}
+
 func TestWhichErrorsAreRetried(t *testing.T) {
 	const threeRetries = 150 * time.Millisecond
 	explicit := func(o *redlock.Options) { o.NodeTimeout = nodeTimeout }

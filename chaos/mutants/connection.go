@@ -15,7 +15,7 @@ var connectionMutants = []Mutant{
 		Name: "yesterdays-error", Breaks: "a request, or a wait for a connection, fails with the error of an earlier dial, however old",
 		Edits: []Edit{
 			{
-				"internal/redisnode/connect.go", "case s.redial.replied && time.Until(s.redial.until) > s.backoffWait() && s.redial.latest == nil:",
+				"internal/redisnode/connect.go", "case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:",
 				"case s.redial.failed != nil && hit(true):",
 			},
 			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},

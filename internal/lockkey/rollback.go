@@ -86,8 +86,11 @@ func (k *Key) sendRollback(goal roundstate.Goal) *rollback {
 	return r
 }
 
-func (r *rollback) answered(_ int, a node.Answer, _ roundstate.Receipt) {
+func (r *rollback) answered(i int, a node.Answer, _ roundstate.Receipt) {
 	found := r.found(a)
+	if found.Known && r.tracker.oneNodeRule { // no other node can outvote a key that this client has left
+		r.nodes().Members[i].FoundLeftover(found.Value)
+	}
 	if !found.Known || r.nodes().Orphans.Has(found.Value) {
 		return
 	}

@@ -34,6 +34,17 @@ func (m *Member) SetAnswered(value token.Value) {
 	}
 }
 
+// FoundLeftover reports that the key with value exists and is in the way, so its delete is due now.
+func (m *Member) FoundLeftover(value token.Value) {
+	now := m.set.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t := m.cleanup.tasks[string(value)]; t != nil {
+		m.cleanup.makeDue(t, now)
+		m.scheduleLocked(now)
+	}
+}
+
 // report records the start or the end of a task.
 func (m *Member) report(t *task, state CleanupState) {
 	if value := token.Value(t.Delete.Value); state == Pending {

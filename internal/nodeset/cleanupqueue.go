@@ -59,9 +59,15 @@ func (q *cleanupQueue) setAnswered(value string, now time.Duration) bool {
 	if t == nil {
 		return false
 	}
-	t.SetInFlight, t.recheck, t.entry.Due = false, false, now
-	q.byDue.Fix(&t.entry)
+	t.SetInFlight = false
+	q.makeDue(t, now)
 	return true
+}
+
+// makeDue ends the backoff of t.
+func (q *cleanupQueue) makeDue(t *task, now time.Duration) {
+	t.recheck, t.entry.Due = false, now
+	q.byDue.Fix(&t.entry)
 }
 
 // expedite makes all tasks due, except those that have reserved a time slot.

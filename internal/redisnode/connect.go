@@ -143,20 +143,15 @@ func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err
 		return nil, nil, nil
 	case s.conn != nil:
 		return s.changed, nil, nil
-	case s.redial.replied && time.Until(s.redial.until) > s.backoffWait() && s.redial.latest == nil:
+	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
+		if s.oneNode.Load() { // each repetition of a call must ask the server
+			s.redial.soonest = earlier(s.redial.soonest, time.Now().Add(onenode.Interval))
+			return s.changed, s.dialLocked(maxRedial), nil
+		}
 		return nil, nil, s.redial.failed
 	default:
 		return s.changed, s.dialLocked(maxRedial), nil
 	}
-}
-
-// backoffWait returns how long connect may wait for the end of the backoff after a reply such as
-// READONLY. Without that wait, the repetitions of a call would fail without asking the server.
-func (s *sender) backoffWait() time.Duration {
-	if s.oneNode.Load() {
-		return onenode.Repeats * onenode.Interval
-	}
-	return 0
 }
 
 // verifyLocked starts the checks that an idle connection needs, and reports whether there is nothing
