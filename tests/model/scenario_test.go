@@ -86,11 +86,10 @@ func (s modelScenario) ttls() []time.Duration {
 
 func (s modelScenario) quorum() int { return s.nodes/2 + 1 }
 
-// settle is like modelSettle, but allows for the default timeout of one node, which is up to an
-// eighth of the TTL.
+// settle is like modelSettle, but allows for the retries of a client with one node.
 func (s modelScenario) settle() time.Duration {
 	if s.nodes == 1 && s.faults {
-		return modelSettle + modelLongestTTL/8
+		return modelSettle + 150*time.Millisecond
 	}
 	return modelSettle
 }
