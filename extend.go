@@ -49,7 +49,8 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 // explainMargin adds the reason to the error of an extension that has come within StopMargin. The key
 // still exists then, so the loss would otherwise look like a mistake.
 func (l *Lock) explainMargin(err error) error {
-	if !errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) || errors.Is(err, ErrNoQuorum) && l.key.OneNodeRule() {
+	blamesNode := l.key.OneNodeRule() && errors.Is(err, ErrNoQuorum) // see explainLateFailure
+	if !errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) || blamesNode {
 		return err
 	}
 	now := l.now()

@@ -25,8 +25,8 @@ var errEnded = errors.New("it had ended before the release")
 // result, the lock is no longer held. If [Options].MinHold has not passed, a marker replaces
 // the key.
 //
-// The deletes are sent even if ctx has ended. ctx limits the wait for connections. With one node and
-// the default [Options].NodeTimeout, Release also waits at most 1 s for the reply after ctx has ended.
+// The deletes are sent even if ctx has ended. ctx limits only the wait for connections. But with one
+// node and the default [Options].NodeTimeout, all waiting ends 1 s after ctx does.
 //
 // The error wraps:
 //   - [ErrLost] if the validity had ended, or the nodes had lost the key. Another holder may
@@ -118,9 +118,14 @@ func (l *Lock) deleteKey(ctx, limit context.Context, minHold time.Duration, late
 		return l.endError(ErrClosed)
 	}
 	l.key.Retire(state.End)
+
+	connecting := ctx
+	if l.key.OneNodeRule() {
+		connecting = limit // a repetition needs a new connection even if ctx has ended
+	}
 	var connectWait time.Duration
-	if left := state.Remaining(l.now()); left > 0 && ctx.Err() == nil {
-		connectWait, _ = nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, left))
+	if left := state.Remaining(l.now()); left > 0 && connecting.Err() == nil {
+		connectWait, _ = nodes.AwaitQuorum(connecting, nodes.Activity.Closed, min(nodes.ConnectTimeout, left))
 	}
 
 	l.place.NoteInterruption(ctx)

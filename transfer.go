@@ -230,7 +230,7 @@ func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	tried := false
 	return repeatUntil(ctx, limit, c.timeout, func() error {
 		if tried { // the previous try may have lost its connection
-			connectWait, _ = c.nodes.AwaitQuorum(ctx, c.nodes.Activity.Closed, c.opts.ConnectTimeout)
+			connectWait, _ = c.nodes.AwaitQuorum(limit, c.nodes.Activity.Closed, c.opts.ConnectTimeout)
 		}
 		tried = true
 

@@ -105,6 +105,20 @@ func TestALockOnOneNodeOutlastsABriefFaultAtAnyStep(t *testing.T) {
 	}
 }
 
+func TestAReleaseOnOneNodeOutlastsABriefFaultAfterItsContextHasEnded(t *testing.T) {
+	for name, fault := range briefFaults {
+		withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+			lock := mustAcquire(t, n.client(t, nil), time.Minute)
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel()
+
+			n.beginAtOnce(fault)
+			assert.NoError(t, lock.Release(ctx), name)
+			assert.Empty(t, n.servers[0].Keys(), name)
+		})
+	}
+}
+
 func TestOtherCallsOnOneNodeOutlastABriefFaultAtAnyCommand(t *testing.T) {
 	for name, fault := range briefFaults {
 		t.Run(name, func(t *testing.T) {
