@@ -76,6 +76,33 @@ func TestOneNodeKeepsALockAlthoughEveryRenewalFindsADeadConnection(t *testing.T)
 	}
 }
 
+func TestOneNodeIsUsedAgainSoonAfterALongPartition(t *testing.T) {
+	for name, c := range map[string]struct {
+		use    func(t *testing.T, n *network, client *redlock.Client, held *redlock.Lock)
+		within time.Duration
+	}{
+		"cleanup": {within: 1500 * time.Millisecond, use: func(t *testing.T, n *network, _ *redlock.Client, held *redlock.Lock) {
+			require.ErrorIs(t, held.Release(t.Context()), redlock.ErrNoQuorum)
+			for n.servers[0].Len() > 0 {
+				time.Sleep(10 * time.Millisecond)
+			}
+		}},
+		"a waiter, which also backs off": {within: 2500 * time.Millisecond, use: func(t *testing.T, _ *network, client *redlock.Client, _ *redlock.Lock) {
+			_, err := client.Acquire(t.Context(), "other", time.Minute)
+			require.NoError(t, err)
+		}},
+	} {
+		for length := 3 * time.Second; length < 8*time.Second; length += 370 * time.Millisecond {
+			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				held := mustAcquire(t, client, time.Minute)
+				n.beginAtOnce(partition(length))
+				assert.Less(t, durationOf(func() { c.use(t, n, client, held) }), length+c.within, name)
+			})
+		}
+	}
+}
+
 func TestALockThatASlowNodeGrantsCanBeKeptAlive(t *testing.T) {
 	withNetwork(t, 1, 800*time.Millisecond, func(t *testing.T, n *network) {
 		lock := mustAcquire(t, n.client(t, nil), 2*time.Second)

@@ -200,7 +200,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	installed := false
 	s.mu.Lock()
 	if err == nil && ctx.Err() == nil {
-		results = c.overtakeLocked(d)
+		results = c.overtakeLocked()
 	}
 	s.redial.ended(d)
 	switch {

@@ -71,6 +71,7 @@ func (c *conn) checkDeadlinesLocked(readBegan time.Time) []result {
 		scan.drained = now // the read was waiting until this instant
 	}
 	c.expireLocked(&scan)
+	c.hedgeLocked(&scan)
 	if !scan.next.IsZero() && !scan.next.After(now) {
 		// A deadline has passed since the socket was last seen empty, so read again.
 		// Whatever delayed the reader may also have delayed a local proxy or server.
@@ -132,7 +133,6 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		// server's queue for a lock move to a node that responds.
 		go s.turns.abandon(node.ErrTimeout)
 	}
-	c.hedgeLocked(scan)
 }
 
 // expireInFlightLocked times out the overdue calls in flight. If the connection seems dead, it

@@ -12,7 +12,8 @@ import (
 // therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
 // server answers the old connection first, because a handshake takes at least two round trips.
 //
-// There is one hedge until the server replies again or the connection is retired.
+// A silence has one hedge. If timeouts then retire the connection, the sender dials once per second
+// while requests wait.
 
 // maxOneNodeDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
 const maxOneNodeDials = 2
@@ -60,18 +61,26 @@ func (c *conn) watchHedgeLocked(now time.Time) {
 // hedgeLocked starts the hedge if it is due.
 func (c *conn) hedgeLocked(scan *deadlineScan) {
 	s := c.sender
+	if s.conn == nil && s.hedged == c && slices.ContainsFunc(c.inFlight.all(), isAwaited) {
+		// The requests on this retired connection need regular dials, as queued requests do.
+		scan.next = earlier(scan.next, s.dialLocked(maxRedial).since.Add(maxRedial))
+	}
 	if c.isRetiredLocked() || c.hedge.dial != nil || !slices.ContainsFunc(c.inFlight.all(), s.isRepeatable) {
 		return
 	}
 	due := later(scan.silentSince, c.heard).Add(c.hedge.after)
 	if scan.hasPassed(later(due, c.hedge.notBefore)) {
 		c.hedge.dial = s.dialLocked(0)
+		s.hedged = c
 	}
 }
 
 // endHedgeLocked cancels the hedge, because the server has answered a call that was written at sent.
 func (c *conn) endHedgeLocked(sent time.Time) {
 	s := c.sender
+	if s.hedged == c {
+		s.hedged = nil
+	}
 	if c.isRetiredLocked() {
 		return // the sender needs the dial for its next connection
 	}
@@ -84,13 +93,15 @@ func (c *conn) endHedgeLocked(sent time.Time) {
 	c.watchHedgeLocked(c.heard)
 }
 
-// overtakeLocked retires the sender's connection if c, the result of d, has answered first. It returns
-// the requests that fail as a result.
-func (c *conn) overtakeLocked(d *dialing) []result {
-	old := c.sender.conn
-	if old == nil || old.hedge.dial != d || old.hasInput() {
+// overtakeLocked abandons the hedged connection, if any, because the new connection c has answered first.
+// It returns the requests that fail as a result.
+func (c *conn) overtakeLocked() []result {
+	old := c.sender.hedged
+	c.sender.hedged = nil
+	if old == nil || old.ctx.Err() != nil || old.hasInput() {
 		return nil
 	}
+
 	// The server may answer handshakes but delay requests, as during CLIENT PAUSE WRITE. Further hedges
 	// would then overtake every repetition, so the repetitions get their full timeout.
 	c.hedge.notBefore = time.Now().Add(onenode.MaxWait + onenode.Interval)
@@ -105,16 +116,17 @@ func (c *conn) abandonLocked(cause error) (results []result) {
 			results = append(results, lost.expire(cause))
 		}
 	}
+	c.closeIfDrainedLocked() // c may already be retired
 	return append(results, c.retireLocked(cause)...)
 }
 
-// hasHedgeFailedLocked reports whether an extension has timed out in spite of a recent hedge. Its lock
-// cannot wait for maxSilence. After an acquisition, the rollback needs this connection.
+// hasHedgeFailedLocked reports whether a request has timed out in spite of a recent hedge. Further
+// requests must then not wait for this connection, except for the rollback of a request that sets a key.
 func (c *conn) hasHedgeFailedLocked(scan *deadlineScan) bool {
 	hasHedged := c.hedge.dial != nil || scan.now.Before(c.hedge.notBefore)
 	return hasHedged && slices.ContainsFunc(scan.results, func(r result) bool {
 		isWithdrawn := r.r.IsAnswered()
-		return r.r.Op == node.OpExtend && c.sender.isRepeatable(r.call) && !isWithdrawn
+		return !r.r.Op.Sets() && c.sender.isRepeatable(r.call) && !isWithdrawn
 	})
 }
 

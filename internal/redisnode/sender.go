@@ -41,6 +41,7 @@ type sender struct {
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
 	queue   callQueue     // calls that have not been written yet
 	conn    *conn         // takes new requests; nil if disconnected
+	hedged  *conn         // has been silent since its hedge started, and may be retired; or nil
 	changed chan struct{} // closed when conn is established, verified or retired
 	redial  redial
 	retest  retest
@@ -133,7 +134,9 @@ func (s *sender) scheduleLocked(deadline time.Time) {
 		s.conn.wakeWriterTimedLocked()
 		return
 	}
-	s.dialLocked(maxRedial)
+	if d := s.dialLocked(maxRedial); s.oneNode.Load() {
+		deadline = earlier(deadline, d.since.Add(maxRedial)) // a long timeout must not delay the next dial
+	}
 	if s.timerAt.IsZero() || deadline.Before(s.timerAt) {
 		s.stopTimerLocked()
 		s.timer, s.timerAt = s.clock.AfterFunc(time.Until(deadline), s.reviewQueue), deadline
