@@ -113,19 +113,25 @@ func TestOverlappingJobsNeedFewerPings(t *testing.T) {
 
 func TestOneNodeIsNeverAdvisedATimeout(t *testing.T) {
 	for args, want := range map[string]string{
-		"-rtt 1ms":                  "node timeout 3s: the default for one node",
-		"-rtt 70ms":                 "&redlock.Options{RestartGuard: ",
-		"-rtt 1ms -ttl 2s -json":    `"node_timeout_ms":1778,`,
-		"-rtt 300ms -ttl 2s":        "leaves little time for slow replies: use at least 9s",
-		"-rtt 300ms -ttl 1s":        "redlock run -ttl 1s ", // the latency does not change which TTLs run accepts
-		"-rtt 4s":                   "warning: calls time out after 3s",
-		"-rtt 300ms -crash-wait 5s": "and a tail write latency of 300ms: raise -crash-wait",
+		"-rtt 1ms":               "node timeout 3s: the default for one node",
+		"-rtt 70ms":              "&redlock.Options{RestartGuard: ",
+		"-rtt 1ms -ttl 2s -json": `"node_timeout_ms":1778,`,
+		"-rtt 300ms -ttl 2s":     "leaves little time for slow replies: use at least 9s",
+		"-rtt 300ms -ttl 1s":     "redlock run -ttl 1s ", // the latency does not change which TTLs run accepts
+		"-rtt 4s":                "warning: calls time out after 3s",
 	} {
-		_, out, errs := apptest.Run(strings.Fields("plan -nodes a:1 " + args)...)
+		status, out, errs := apptest.Run(strings.Fields("plan -nodes a:1 " + args)...)
+		require.Zero(t, status, errs)
 		assert.Contains(t, out+errs, want, args)
 		assert.NotRegexp(t, "-node-timeout|NodeTimeout", out+errs, args)
 	}
 
-	_, out, _ := apptest.Run(strings.Fields("plan -nodes a:1,b:1,c:1 -rtt 1ms")...)
+	status, out, errs := apptest.Run(strings.Fields("plan -nodes a:1 -rtt 300ms -crash-wait 5s")...)
+	assert.EqualValues(t, 64, status)
+	assert.Contains(t, errs, "and a tail write latency of 300ms: raise -crash-wait")
+	assert.NotRegexp(t, "-node-timeout|NodeTimeout", out+errs)
+
+	status, out, errs = apptest.Run(strings.Fields("plan -nodes a:1,b:1,c:1 -rtt 1ms")...)
+	require.Zero(t, status, errs)
 	assert.Contains(t, out, " -node-timeout 5ms ")
 }
