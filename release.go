@@ -30,7 +30,7 @@ var errEnded = errors.New("it had ended before the release")
 //
 // The error wraps:
 //   - [ErrLost] if the validity had ended, or the nodes had lost the key. Another holder may
-//     have run. A release within StopMargin is in time. A release that is repeated after a failure
+//     have run. A release within StopMargin is in time. A release that is retried after a failure
 //     does not report a missing key, because its earlier delete may have removed that key.
 //   - [ErrNoQuorum] if too few nodes confirmed. The client keeps trying in the background,
 //     and [Client.Shutdown] waits for that. Release can be called again, but do not loop
@@ -47,7 +47,7 @@ func (l *Lock) Release(ctx context.Context) error {
 }
 
 // abandon releases a lock under which no work has run, so MinHold does not apply. The call that has
-// acquired the lock must keep its time limit, so abandon hardly waits once ctx has ended.
+// acquired the lock must keep its time limit, so abandon waits only NodeTimeout after ctx has ended.
 func (l *Lock) abandon(ctx context.Context) error {
 	limit, cancel := withGrace(ctx, l.timeout(), l.opts.NodeTimeout)
 	defer cancel()
@@ -121,7 +121,7 @@ func (l *Lock) deleteKey(ctx, limit context.Context, minHold time.Duration, late
 
 	connecting := ctx
 	if l.key.OneNodeRule() {
-		connecting = limit // a repetition needs a new connection even if ctx has ended
+		connecting = limit // a retry needs a new connection even if ctx has ended
 	}
 	var connectWait time.Duration
 	if left := state.Remaining(l.now()); left > 0 && connecting.Err() == nil {

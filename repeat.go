@@ -12,7 +12,7 @@ import (
 )
 
 // This file applies the rule of package onenode to whole calls. Each try is an ordinary round with its
-// own start time, so a repetition is as safe as a second call by the user. Package retry repeats
+// own start time, so a retry is as safe as a second call by the user. Package retry repeats
 // acquisitions.
 
 // repeat returns the result of try. Under the rule, it calls try again after a brief failure, unless

@@ -204,8 +204,8 @@ func (a *acquisition) resumeError(verdict lockkey.Verdict, replies []nodeset.Rep
 //
 // The error wraps [ErrLost] if the ticket has expired or was used, and [ErrNoQuorum] if too few
 // nodes confirmed, in which case the client keeps trying in the background. It may also wrap
-// [ErrInvalid], [ErrClosed], or the error and cause of ctx. Once the delete is sent, the wait and
-// any repetition are those of [Lock.Release].
+// [ErrInvalid], [ErrClosed], or the error and cause of ctx. Once the delete is sent, ReleaseTicket
+// waits and retries as [Lock.Release] does.
 func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	t, err := c.parseTicket(ticket)
 	if err != nil {

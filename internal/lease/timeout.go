@@ -42,8 +42,8 @@ func (t Timeout) ForLock(terms Terms) time.Duration { return t.Within(terms.Wind
 func (t Timeout) Usual(latency time.Duration) time.Duration { return t.Within(latency + t.Node) }
 
 // ForRenewal returns the timeout for one automatic extension of a lock that would be lost after left.
-// Unless the node is known to be that slow, a third of the time remains for the next extension, which
-// can reach a new master or follow a lost request.
+// It leaves a third of that time for a retry, which may reach a new master, unless the node's latency
+// requires a longer timeout.
 func (t Timeout) ForRenewal(left, latency time.Duration) time.Duration {
 	return min(t.Within(left), max(left-left/3, t.Usual(latency)))
 }

@@ -49,9 +49,9 @@ func (r *round) onDeadline() {
 	r.after(r.localAllowance(), r.failOverloaded)
 }
 
-// giveUp soon ends the wait for a request that nobody needs, but that was already sent to a client's only
-// node. The delete that waits for it would otherwise be sent after the long timeout, when the process may
-// have exited. The node's answer then counts as late.
+// giveUp handles a request to a client's only node that is too late to withdraw. After NodeTimeout, it
+// treats the request as timed out, so that the key's delete can be sent. Otherwise the delete would wait
+// for the full timeout, and the process might exit first.
 func (r *round) giveUp(req *request) {
 	if !r.tracker.oneNodeRule || req.Op == node.OpQueue || req.Op.Deletes() {
 		return

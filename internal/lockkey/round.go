@@ -83,7 +83,8 @@ func (r *round) answered(int, node.Answer, roundstate.Receipt) {}
 // Context provides the result of node.Request.Context.
 func (r *round) Context() context.Context { return context.WithoutCancel(r.tracker.ctx) }
 
-// IsRepeatable provides the result of onenode.IsExempt. The exchange of a ticket can run only once.
+// IsRepeatable reports whether the caller retries the round after a brief failure; see
+// onenode.IsExempt. The exchange of a ticket is never retried.
 func (r *round) IsRepeatable() bool { return r.tracker.oneNodeRule && !r.command.MustExist }
 
 // launch starts the round and sends its requests.

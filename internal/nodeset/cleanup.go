@@ -34,7 +34,7 @@ func (m *Member) SetAnswered(value token.Value) {
 	}
 }
 
-// FoundLeftover reports that the key with value exists and is in the way, so its delete is due now.
+// FoundLeftover reports that value has blocked an attempt. Any cleanup of that value ends its backoff.
 func (m *Member) FoundLeftover(value token.Value) {
 	now := m.set.Now()
 	m.mu.Lock()

@@ -24,8 +24,8 @@ func (s *Set) Outage(op node.Op, key string) Partial {
 	return replies
 }
 
-// silentOnlyNode returns the error of a client's only node if it has been silent for as long as a
-// stalled connection attempt, and otherwise nil. Its health changes only after a much longer timeout.
+// silentOnlyNode returns the error of a client's only node if it has not replied for slowConnect, and
+// otherwise nil. The node's health shows the outage only after a request's much longer timeout.
 func (s *Set) silentOnlyNode(key string) Partial {
 	m := s.Members[0]
 	redis, ok := m.node.(interface {
@@ -40,7 +40,7 @@ func (s *Set) silentOnlyNode(key string) Partial {
 	return nil
 }
 
-// A silenceError is a node.ErrTimeout that the caller had no time to wait for.
+// A silenceError reports how long a node has not replied. It wraps node.ErrTimeout.
 type silenceError time.Duration
 
 func (e silenceError) Error() string {

@@ -98,7 +98,7 @@ func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut e
 	if s.conn != nil || s.closeCtx.Err() != nil || !s.redial.isUnresponsive(now) {
 		return s.settings.ConnectTimeout, errNotConnected
 	}
-	if !s.oneNode.Load() { // otherwise requests can wait for the regular dials, which spares a hung server
+	if !s.oneNode.Load() { // a client's only node is dialed once per second, not once per call
 		s.dialLocked(0)
 	}
 	estimate, took := 4*s.settings.NodeTimeout, s.redial.took // four round trips: DNS, TCP, TLS and HELLO
@@ -144,7 +144,7 @@ func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err
 	case s.conn != nil:
 		return s.changed, nil, nil
 	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
-		if s.oneNode.Load() { // each repetition of a call must ask the server
+		if s.oneNode.Load() { // shorten the backoff, so that each retry reaches the server
 			s.redial.soonest = earlier(s.redial.soonest, time.Now().Add(onenode.Interval))
 			return s.changed, s.dialLocked(maxRedial), nil
 		}
@@ -186,8 +186,8 @@ func (s *sender) dialLocked(maxAge time.Duration) *dialing {
 func (s *sender) dial(ctx context.Context, d *dialing) {
 	defer d.cancel()
 	if s.shard != nil && s.oneNode.Load() {
-		// A failover may have replaced a server that is slow to connect. The first request to time
-		// out would find that out too late for its lock.
+		// A failover may have replaced a server that is slow to connect. Reload the slot map early,
+		// because a lock may be unusable by the time its request times out.
 		defer time.AfterFunc(s.settings.NodeTimeout, func() { s.shard.cluster.reload() }).Stop()
 	}
 

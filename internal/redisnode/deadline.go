@@ -118,7 +118,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 
 	switch {
 	case c.hasHedgeFailedLocked(scan):
-		// The hedge may be as dead as this connection. Without a connection, further calls dial again.
+		// The second dial may hang too. Retiring the connection makes the next request dial again.
 		s.redial.silentAt = scan.now
 		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
 	case dead != nil:

@@ -12,8 +12,8 @@ import (
 // therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
 // server answers the old connection first, because a handshake takes at least two round trips.
 //
-// A silence has one hedge. If timeouts then retire the connection, the sender dials once per second
-// while requests wait.
+// A connection starts no further hedge until it gets a reply. If timeouts retire it first, the sender
+// dials once per second while requests wait.
 
 // maxOneNodeDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
 const maxOneNodeDials = 2
@@ -103,7 +103,7 @@ func (c *conn) overtakeLocked() []result {
 	}
 
 	// The server may answer handshakes but delay requests, as during CLIENT PAUSE WRITE. Further hedges
-	// would then overtake every repetition, so the repetitions get their full timeout.
+	// would then overtake every retry, so the retries get their full timeout.
 	c.hedge.notBefore = time.Now().Add(onenode.MaxWait + onenode.Interval)
 	return old.abandonLocked(overtakenError{})
 }

@@ -98,7 +98,7 @@ func (n *Node) HasConnection() bool {
 	return n.sender.conn != nil
 }
 
-// Silence returns how long the server has owed a reply without sending any. It ignores the key.
+// Silence returns how long requests have been in flight without any reply. It ignores the key.
 func (n *Node) Silence(string) time.Duration {
 	n.sender.mu.Lock()
 	defer n.sender.mu.Unlock()

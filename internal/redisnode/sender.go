@@ -41,7 +41,7 @@ type sender struct {
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
 	queue   callQueue     // calls that have not been written yet
 	conn    *conn         // takes new requests; nil if disconnected
-	hedged  *conn         // has been silent since its hedge started, and may be retired; or nil
+	hedged  *conn         // the connection that a hedge would replace, even if retired; or nil
 	changed chan struct{} // closed when conn is established, verified or retired
 	redial  redial
 	retest  retest
@@ -73,7 +73,8 @@ func (s *sender) send(next call) {
 	deadline := next.start.Add(next.timeout)
 	c := s.conn
 	if c == nil && s.oneNode.Load() && next.r.Op == node.OpExtend {
-		// The running dial may be lost. An extension's timeout shrinks as its lock runs out of time.
+		// The running dial may hang. An extension's timeout shrinks as its lock runs out of time, so
+		// using that timeout as the dial's maximum age makes dials more frequent before the loss.
 		s.dialLocked(max(next.timeout, s.redial.took))
 	}
 	if c == nil || !c.chooseDirectLocked() {

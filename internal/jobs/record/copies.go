@@ -26,7 +26,8 @@ type Store interface {
 
 	// Put stores e on every node that has no such key. The key is not a lock: no guard limits it,
 	// the trace does not report it, and a failure does not roll it back. Put sends e even if
-	// ctx has ended or the client is shutting down. ctx ends only a long wait for a client's only node.
+	// ctx has ended or the client is shutting down. With one node and the default timeout, it stops
+	// waiting for the reply soon after ctx ends.
 	//
 	// Put succeeds if a quorum has the value afterwards, so it can be retried. It does nothing if e
 	// has expired. The error wraps ErrHeld if other values prevent a quorum, and otherwise
