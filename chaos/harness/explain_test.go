@@ -80,3 +80,14 @@ func TestARunWithoutAViolationHasNoExplanation(t *testing.T) {
 	assert.Nil(t, r.Summary.Explanation)
 	assert.Equal(t, "PASS", r.Summary.Result)
 }
+
+func TestThePageOfAPassDescribesTheScenario(t *testing.T) {
+	s, folder := short(), t.TempDir()
+	s.Description = "Nothing <fails>."
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Report: folder})
+	require.Equal(t, harness.Pass, r.Verdict)
+
+	page, err := os.ReadFile(filepath.Join(folder, report.IndexFile))
+	require.NoError(t, err)
+	assert.Contains(t, string(page), "Nothing &lt;fails&gt;.")
+}

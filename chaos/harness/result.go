@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/about"
 	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
@@ -114,6 +115,8 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		Stderr: rec.work.Stderr, Commit: publish.Commit(), Explanation: checks.explanation,
 		Pace: hint, // the terminal shows only the start of the reason
 	}
+	*about.Of(&input) = about.Text(s.Description)
+
 	// Explain the failure that decides the verdict. An expected safety violation is not that failure.
 	failsForLiveness := expectsViolation && checks.explanation != nil
 	if first(safety, check.Failed) != nil && !failsForLiveness {

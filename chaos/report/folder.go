@@ -57,6 +57,12 @@ type Pictures struct {
 	Porcupine func(io.Writer) error
 }
 
+// A storedSummary is the content of summary.json.
+type storedSummary struct {
+	*Summary
+	Description string `json:"description,omitempty"` // of the scenario
+}
+
 // Write writes the run's history, pictures, summary and index page, and returns the summary. Each
 // file is written atomically.
 func (f *Folder) Write(run Run, pictures Pictures) (Summary, error) {
@@ -94,7 +100,7 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 		lines := json.NewEncoder(w)
 		lines.SetIndent("", "  ")
 		lines.SetEscapeHTML(false)
-		return lines.Encode(summary)
+		return lines.Encode(storedSummary{summary, string(run.description)})
 	})
 	if err != nil {
 		return err

@@ -77,10 +77,10 @@ type page struct {
 
 type pageSection struct {
 	Section
-	*Summary // nil if the phase did not run
-	Timeline template.HTML
-	Stderr   []string // the last lines
-	Files    []string
+	storedSummary // Summary is nil if the phase did not run
+	Timeline      template.HTML
+	Stderr        []string // the last lines
+	Files         []string
 }
 
 // index writes the folder's page from the files of the sections.
@@ -124,5 +124,5 @@ func (s *pageSection) load(path string) error {
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(summary, &s.Summary)
+	return json.Unmarshal(summary, &s.storedSummary)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/about"
 )
 
 // A Run is a finished run and its findings.
@@ -35,7 +36,13 @@ type Run struct {
 
 	// Pace describes how much faults of a minority reduced the grant rate. It is "" if unknown.
 	Pace string
+
+	// description is that of the scenario. Other packages set it with [about.Of].
+	description
 }
+
+// description lets Run embed a [about.Text] without exporting the field.
+type description = about.Text
 
 // An Explanation shows what led to a violation.
 type Explanation struct {

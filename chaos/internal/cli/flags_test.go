@@ -68,5 +68,6 @@ func TestListNamesEveryFaultAndPlan(t *testing.T) {
 	for _, m := range plan.Catalog {
 		require.Contains(t, out, m.Name)
 	}
+	require.Regexp(t, `(?s)^Scenarios .*\nminority-down .*\nFAULT .*\nPLAN `, out)
 	requireFitsTerminal(t, out)
 }

@@ -17,7 +17,7 @@ import (
 type listMode struct{ *runner }
 
 func (m listMode) run(context.Context) (outcome, error) {
-	return outcome{status: exitPass}, cmp.Or(m.printFaults(), m.printScenarios(), m.printPlans())
+	return outcome{status: exitPass}, cmp.Or(m.printScenarios(), m.printFaults(), m.printPlans())
 }
 
 func (m listMode) printFaults() error {
@@ -35,6 +35,7 @@ func (m listMode) printFaults() error {
 		defer c.Close()
 		clusters[b.name] = c
 	}
+	m.say("\nFaults, for scenario files and -faults:")
 	faults := table.New("FAULT", "BACKENDS", "EFFECT")
 	for _, f := range plan.Faults {
 		faults.Add(f.Name, cmp.Or(strings.Join(where(clusters, f), " "), "none on this machine"), f.About)
@@ -67,7 +68,7 @@ func (m listMode) printPlans() error {
 }
 
 func (m listMode) printScenarios() error {
-	m.say("\nScenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption and have no requirement:")
+	m.say("Scenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption and have no requirement:")
 	list := table.New("NAME", "BREAKS", "REQUIRES", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, p, err := loadShipped(name)
