@@ -136,6 +136,16 @@ func (c *proxied) Connections(node int) (count int) {
 // Proxy returns the proxy between a client and a node.
 func (c *proxied) Proxy(client, node int) *proxy.Proxy { return c.proxies[client-1][node-1] }
 
+// Read returns a string that the node stores. The TTL is negative if the key does not expire. A node
+// that has a server fault is not asked, because it may never answer.
+func (c *proxied) Read(node int, key string) (value string, ttl time.Duration, ok bool) {
+	if len(c.busy[node-1]) > 0 {
+		return "", 0, false
+	}
+	value, ttl, ok, err := c.servers[node-1].get(key)
+	return value, ttl, ok && err == nil
+}
+
 // ClientRate implements [Cluster].
 func (c *proxied) ClientRate(client int) float64 { return c.clocks.Rate(client) }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/liveness"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
@@ -27,6 +28,7 @@ const (
 	expiry          checkName = "expiry"
 	availability    checkName = "availability"
 	retention       checkName = "retention"
+	validity        checkName = "validity"
 )
 
 // violations maps each safety check to the description of its failure.
@@ -42,11 +44,6 @@ func (n checkName) is(status check.Status, detail string) check.Outcome {
 	return check.Outcome{Name: string(n), Status: status, Detail: detail}
 }
 
-const (
-	minStall = 50 * time.Millisecond  // a machine stall this long makes a missed time limit inconclusive
-	maxStall = 500 * time.Millisecond // a machine stall this long prevents a pass
-)
-
 // A checker runs the checks that apply to any lock. [check.Judge] would also require the errors
 // and the timing of package redlock.
 type checker struct {
@@ -57,11 +54,15 @@ type checker struct {
 	transcript *explain.Transcript
 	grants     []time.Duration
 	outages    []liveness.Outage
+	stalls     []history.Span
+	isCommand  bool
+	claims     []explain.Claim // nil for a command
 
 	findings    []check.Finding
 	overlaps    int
 	excused     []check.Outcome     // the failures that unlessExcused has made inconclusive
-	explanation *report.Explanation // of the first check of liveness that failed, or nil
+	explanation *report.Explanation // of the first failed check other than those of safety, or nil
+	breaches    []rules.Breach
 }
 
 // newChecker returns a checker for a run of s. It removes the Seen events of faults on unused nodes
@@ -72,6 +73,11 @@ func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
 	c := &checker{Intervals: h.Intervals(), scenario: s, plan: p, speed: rec.speed, transcript: rec.transcript}
+	c.stalls, c.isCommand = rec.stalls, rec.work.IsCommand
+	if !c.isCommand {
+		c.claims = explain.Claims(c.Intervals, c.transcript, s.clockRate())
+	}
+
 	// A client that pauses between two calls still wants the lock.
 	c.outages = liveness.Outages(c.Intervals, p.Traffic.Think.Max+maxStall)
 	h.Attempts = len(c.Calls)
@@ -89,7 +95,7 @@ func (c *checker) fail(name checkName, findings []check.Finding) check.Outcome {
 	return name.is(check.Failed, findings[0].Text)
 }
 
-// mark keeps the failure of a check of liveness for the report.
+// mark keeps the failure of a check other than those of safety for the report.
 func (c *checker) mark(s history.Span, text string, e *report.Explanation) {
 	c.findings = append(c.findings, check.Finding{Check: check.CheckLiveness, Name: plan.NameOf(1), From: s.From, To: s.To, Text: text})
 	c.explanation = cmp.Or(c.explanation, e)
@@ -144,13 +150,17 @@ func (c *checker) fencing() check.Outcome {
 func (c *checker) recovery() check.Outcome {
 	limit := c.scenario.Recovery
 	next, _ := slices.BinarySearch(c.grants, c.Healed)
-	switch {
-	case len(c.grants) == 0:
-		return recovery.is(check.Skipped, "the lock was never granted")
-	case next < len(c.grants) && c.grants[next]-c.Healed <= limit:
+	if next < len(c.grants) && c.grants[next]-c.Healed <= limit {
 		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
 	}
-	return c.unlessExcused(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
+
+	wait := explain.Wait{Span: history.Span{From: c.Healed, To: c.Healed + limit}, Limit: limit, Recovery: limit}
+	wait.Summary = "Nobody got the lock within " + words.Length(limit) + " after the scenario's end."
+	blockage := wait.Explain(c.Intervals, c.transcript)
+	if len(c.grants) == 0 && blockage.Breach.Rule == "" { // the lock may be unable to use the nodes
+		return recovery.is(check.Skipped, "the lock was never granted")
+	}
+	return c.blocked(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"), wait, blockage)
 }
 
 func (c *checker) expiry(work workload.Result) check.Outcome {
@@ -158,30 +168,37 @@ func (c *checker) expiry(work workload.Result) check.Outcome {
 	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
 		return expiry.is(check.Failed, "holds overlapped without a fault: the lock is not exclusive, ends too early, or lets a late extension or release affect the next holder")
 	}
-	return c.unlessExcused(expiry.is(work.Expiry.Status, work.Expiry.Detail))
-}
 
-// unlessExcused makes a missed time limit inconclusive if the machine stalled, or if the scenario
-// tests liveness and the lock is too slow for its TTL.
-func (c *checker) unlessExcused(o check.Outcome) check.Outcome {
+	o := expiry.is(work.Expiry.Status, work.Expiry.Detail)
 	if o.Status != check.Failed {
 		return o
 	}
-	var excuse string
-	switch {
-	case check.Stalled(&c.Header):
-		excuse = "the machine stalled for " + words.Length(c.Noise)
-	case c.scenario.Require != "" && c.isTooSlowForTTL():
-		excuse = "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
-	default:
-		return o
+	wait := explain.Wait{Span: work.ExpiryWait, Limit: c.scenario.Recovery, Recovery: c.scenario.Recovery}
+	wait.Summary = "A holder let its lock expire, but the other client did not get the lock within " + words.Length(wait.Limit) + "."
+	return c.blocked(o, wait, wait.Explain(c.Intervals, c.transcript))
+}
+
+// blocked returns the outcome of a check that failed because of a wait, and keeps its explanation.
+func (c *checker) blocked(failure check.Outcome, wait explain.Wait, b explain.Blockage) check.Outcome {
+	o := c.unlessExcused(failure, c.stallBehindWait(wait.Span, b.Leftover))
+	if o.Status == check.Failed {
+		c.mark(wait.Span, o.Detail, b.Explanation)
+		c.breaches = append(c.breaches, b.Breach)
 	}
-	o.Status, o.Detail = check.Inconclusive, excuse+"; "+o.Detail
-	c.excused = append(c.excused, o)
 	return o
 }
 
-func (c *checker) isTooSlowForTTL() bool { return c.speed.neededTTL() > c.scenario.TTL }
+// brokenRules returns a failed check for each rule of Redlock that the run has evidence against. Even
+// a correct lock can fail a scenario that breaks an assumption, so such a run names no rule.
+func (c *checker) brokenRules() (outcomes []check.Outcome) {
+	var named []rules.Rule
+	for _, b := range c.breaches {
+		if b.Rule != "" && c.plan.Breaks == "" && !slices.Contains(named, b.Rule) {
+			outcomes, named = append(outcomes, b.Outcome()), append(named, b.Rule)
+		}
+	}
+	return outcomes
+}
 
 // activity checks that the run tested something between its first fault and the scenario's end.
 // If the lock was never granted, the result includes advice, which may be empty.

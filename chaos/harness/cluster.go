@@ -37,6 +37,7 @@ type backend interface {
 	cluster.Reachable
 	Proxy(client, node int) *proxy.Proxy
 	Connections(node int) int
+	Read(node int, key string) (value string, ttl time.Duration, ok bool)
 }
 
 // Start starts the nodes of config.Scenario on config.Backend. It does not inject the scenario's

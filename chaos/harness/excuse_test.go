@@ -11,17 +11,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/explain"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // judgePause judges a run with the default TTL in which node 1 is paused from 1 s to 16 s. Client 1
 // gets the lock before that. The events happen during the pause.
-func judgePause(t *testing.T, requirement string, stall time.Duration, lockSpeed speed, events ...history.Event) *Result {
+func judgePause(t *testing.T, requirement string, stall history.Span, lockSpeed speed, events ...history.Event) *Result {
 	t.Helper()
 	pause := Fault{Name: "pause", At: time.Second, For: 15 * time.Second, Nodes: "1"}
 	s, p, err := Resolve(Config{Scenario: Scenario{Nodes: 3, Require: requirement, Faults: []Fault{pause}}})
 	require.NoError(t, err)
-	rec := &recording{speed: lockSpeed, transcript: &explain.Transcript{}}
-	rec.Header = history.Header{Nodes: 3, Quorum: 2, MaxTTL: s.TTL, Timeout: minStall, Noise: stall}
+	rec := &recording{speed: lockSpeed, stalls: []history.Span{stall}, transcript: &explain.Transcript{}}
+	rec.Header = history.Header{Nodes: 3, Quorum: 2, MaxTTL: s.TTL, Timeout: minStall, Noise: stall.Length()}
 	rec.Events = []history.Event{
 		{Kind: history.Begin, Client: 1, Call: 1},
 		{Kind: history.Holds, Client: 1, Call: 1, Token: "a", Until: 2 * time.Second},
@@ -38,31 +39,63 @@ func judgePause(t *testing.T, requirement string, stall time.Duration, lockSpeed
 	return r
 }
 
+// stallAt returns a stall of the machine.
+func stallAt(start, length time.Duration) history.Span {
+	return history.Span{From: start, To: start + length}
+}
+
 // A synctest bubble never stalls, so this test judges a written history.
-func TestAStallOrASlowLockExcusesAFailureOfLiveness(t *testing.T) {
-	for requirement, event := range map[string]history.Event{
-		requireGrants: {At: 2 * time.Second, Kind: history.Begin, Client: 2, Call: 2},
-		requireHolds:  {At: 2 * time.Second, Kind: history.Lost, Client: 1, Token: "a"},
+func TestAStallOrASlowLockExcusesOnlyWhatItCanExplain(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		requirement string
+		event       history.Event
+		longStall   time.Duration // a correct lock has failed the check during such a stall
+	}{
+		{requirement: requireGrants, event: history.Event{At: 2 * time.Second, Kind: history.Begin, Client: 2, Call: 2}, longStall: 861 * ms},
+		{requirement: requireHolds, event: history.Event{At: 2 * time.Second, Kind: history.Lost, Client: 1, Token: "a"}, longStall: 394 * ms},
 	} {
-		t.Run(requirement, func(t *testing.T) {
-			r := judgePause(t, requirement, minStall-1, speed(300*time.Millisecond), event)
-			assert.Equal(t, Fail, r.Verdict)
+		t.Run(test.requirement, func(t *testing.T) {
+			r := judgePause(t, test.requirement, stallAt(1500*ms, 61*ms), speed(300*ms), test.event)
+			assert.Equal(t, Fail, r.Verdict, "a short stall")
 			failure := r.Checks[6].Detail
 
-			r = judgePause(t, requirement, minStall, 0, event)
-			assert.Equal(t, Inconclusive, r.Verdict)
-			assert.Equal(t, "the machine stalled for 50 ms; "+failure, r.Reason)
+			r = judgePause(t, test.requirement, stallAt(16500*ms, test.longStall), 0, test.event)
+			assert.Equal(t, Fail, r.Verdict, "a stall after the failure")
 
-			r = judgePause(t, requirement, 0, speed(time.Second), event)
+			r = judgePause(t, test.requirement, stallAt(1500*ms, test.longStall), 0, test.event)
+			assert.Equal(t, Inconclusive, r.Verdict)
+			assert.Equal(t, "the machine stalled for "+words.Length(test.longStall)+"; "+failure, r.Reason)
+			assert.Len(t, r.Checks, 7, "an excused failure names no rule")
+
+			r = judgePause(t, test.requirement, history.Span{}, speed(time.Second), test.event)
 			assert.Equal(t, Inconclusive, r.Verdict)
 			assert.Equal(t, "acquiring and releasing the lock takes 1 s; "+failure+"; raise the TTL to 6s", r.Reason)
 		})
 	}
 }
 
+func TestAShortStallExcusesALeftoverKeyOnlyIfItHitTheRollbackAndTheKeyOutlastsTheLimit(t *testing.T) {
+	const ms = time.Millisecond
+	wait, rollback := history.Span{From: 7 * time.Second, To: 13 * time.Second}, history.Span{From: 1000 * ms, To: 1100 * ms}
+	for _, test := range []struct {
+		name  string
+		ttl   time.Duration
+		stall history.Span
+		want  time.Duration
+	}{
+		{name: "during the rollback", ttl: 16 * time.Second, stall: stallAt(1050*ms, 61*ms), want: 61 * ms},
+		{name: "at another time", ttl: 16 * time.Second, stall: stallAt(8*time.Second, 61*ms)},
+		{name: "a key that expires in time", ttl: 2 * time.Second, stall: stallAt(1050*ms, 61*ms)},
+	} {
+		c := &checker{scenario: &Scenario{TTL: test.ttl, Recovery: wait.Length()}, stalls: []history.Span{test.stall}}
+		assert.Equal(t, test.want, c.stallBehindWait(wait, rollback), test.name)
+	}
+}
+
 func TestAGrantAtTheEdgeOfAFaultDoesNotProveAvailability(t *testing.T) {
 	const edge = 15900 * time.Millisecond
-	r := judgePause(t, requireGrants, 0, 0,
+	r := judgePause(t, requireGrants, history.Span{}, 0,
 		history.Event{At: 12 * time.Second, Kind: history.Begin, Client: 3, Call: 3},
 		history.Event{At: edge, Kind: history.Holds, Client: 3, Call: 3, Token: "c", Until: edge + time.Second},
 	)

@@ -13,6 +13,9 @@
 //		harness.Test(t, harness.Config{Scenario: s, Driver: myDriver})
 //	}
 //
+// To check a lock against the rules of Redlock, run each scenario of
+// [github.com/quorumlock/redlock/chaos/scenarios.Conformance].
+//
 // Runs use real time. The seed repeats the faults, but not the order of the clients' calls.
 package harness
 
@@ -75,9 +78,9 @@ type Config struct {
 // Run first measures how long the lock takes, on a separate cluster without faults. See
 // [Scenario.Scale] and [Result.NeededTTL] for a lock that is too slow for the TTL.
 //
-// If the machine stalls for 50 ms or more, a missed time limit is inconclusive instead of a failure.
-// The harness measures only its own stalls, so a stall of a server or a command can still make a
-// lock miss a time limit.
+// A missed time limit is inconclusive instead of a failure if a stall of the machine can explain it,
+// such as a stall of a quarter of the TTL during a wait. The harness measures only its own stalls, so
+// a stall of a server or a command can still make a lock miss a time limit.
 func Run(ctx context.Context, config Config) (*Result, error) {
 	return run(ctx, config, config.newBackend)
 }
@@ -124,6 +127,7 @@ type recording struct {
 	history.History
 	work       workload.Result
 	transcript *explain.Transcript
+	stalls     []history.Span // of the machine
 	speed      speed
 	scaled     bool // the scenario's times were scaled up for a slow lock
 }
@@ -134,6 +138,7 @@ func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err
 	work.SkipExpiry = config.SkipExpiry
 	work.RetryExtend = c.scenario.requires(requireHolds)
 	rec := &recording{transcript: &explain.Transcript{Now: c.setup.Log.Now, Redact: work.Redact}}
+	work.Blocked = func() { rec.transcript.Inspect(c.scenario.Nodes, c.backend.Read) }
 	for client := 1; client <= c.scenario.Clients; client++ {
 		for node := 1; node <= c.scenario.Nodes; node++ {
 			c.backend.Proxy(client, node).Observe(func(args []string) func([]byte, proxy.Kind) {
@@ -146,6 +151,11 @@ func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err
 	stalls := stall.Start()
 	defer stalls.Stop()
 	rec.work, err = workload.Run(ctx, work)
+
+	for _, s := range stalls.Recent() {
+		end := c.setup.Log.Now() - time.Since(s.End)
+		rec.stalls = append(rec.stalls, history.Span{From: end - s.Length, To: end})
+	}
 	rec.Header = c.header(config, stalls.Take())
 	return rec, err
 }

@@ -21,6 +21,9 @@ func (c *checker) required() (outcomes []check.Outcome) {
 	if c.scenario.requires(requireHolds) {
 		outcomes = append(outcomes, c.retention())
 	}
+	if c.scenario.requires(requireValidity) {
+		outcomes = append(outcomes, c.validity())
+	}
 	return outcomes
 }
 
@@ -52,11 +55,10 @@ func (c *checker) availability() check.Outcome {
 // unavailable returns the outcome for an outage whose wait exceeds the limit.
 func (c *checker) unavailable(o liveness.Outage) check.Outcome {
 	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
-	outcome := c.unlessExcused(availability.is(check.Failed, text))
-	if outcome.Status == check.Failed {
-		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.scenario.Recovery))
-	}
-	return outcome
+	wait := explain.Wait{Span: o.Wait, Limit: c.waitLimit(), Recovery: c.scenario.Recovery, DuringOutage: true}
+	wait.Summary = "Nobody got the lock for " + words.Length(wait.Length()) + ", although a majority of the nodes had no fault." +
+		" The limit is " + words.Length(wait.Limit) + ": the TTL plus the scenario's recovery time."
+	return c.blocked(availability.is(check.Failed, text), wait, wait.Explain(c.Intervals, c.transcript))
 }
 
 // waitLimit returns how long the lock may be requested and have no holder during an outage.
@@ -90,10 +92,10 @@ func (c *checker) affectsAllClients(o liveness.Outage) bool {
 
 func describe(o liveness.Outage) string { return fmt.Sprintf("the %s of node %d", o.Fault, o.Node) }
 
-// availabilityHint points to minority-down if the scenario requires nothing, and the lock was not
+// availabilityHint points to minority-down if the scenario does not test liveness, and the lock was not
 // granted during an outage. Otherwise it returns "".
 func (c *checker) availabilityHint() string {
-	if c.scenario.Require != "" || len(c.grants) == 0 {
+	if c.scenario.requiresLiveness() || len(c.grants) == 0 {
 		return ""
 	}
 	// An available lock may also get no grant in a short outage, because of its backoff, its start-up
@@ -136,7 +138,7 @@ func (c *checker) retention() check.Outcome {
 		if len(losses) > 1 {
 			text += fmt.Sprintf(", the first of %d losses", len(losses))
 		}
-		o := c.unlessExcused(retention.is(check.Failed, text))
+		o := c.unlessExcused(retention.is(check.Failed, text), c.stallBehindLoss(first.To))
 		if o.Status == check.Failed {
 			c.mark(history.Span{From: first.To, To: first.To}, text, explain.Loss(c.Intervals, c.transcript, first))
 		}

@@ -36,7 +36,10 @@ var needsAllNodes = flaws{quorum: 3, latency: 3 * ms}
 // required returns the result of the scenario's only required check.
 func required(t *testing.T, r *harness.Result) check.Outcome {
 	t.Helper()
-	require.Len(t, r.Checks, 7)
+	require.GreaterOrEqual(t, len(r.Checks), 7)
+	for _, later := range r.Checks[7:] {
+		require.Regexp(t, `^rule: `, later.Name)
+	}
 	return r.Checks[6]
 }
 
@@ -79,7 +82,8 @@ func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: needsAllNodes.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
 	assert.Contains(t, required(t, r).Detail, "the pause of node 1", "the first of three failures")
-	assert.Contains(t, r.Summary.Explanation.Text, "shorten them, or rerun with the -ttl")
+	assert.Contains(t, r.Summary.Explanation.Text, "set its key on nodes 2 and 3, which is a majority of 3, but its attempt failed")
+	assert.NotContains(t, r.Summary.Explanation.Text, "shorten", "the attempts were quick")
 }
 
 func TestAvailabilityIsInconclusiveWithoutALongFaultOfAMinority(t *testing.T) {

@@ -13,11 +13,12 @@ import (
 
 // The values of [Scenario.Require].
 const (
-	requireGrants = "grants"
-	requireHolds  = "holds"
+	requireGrants   = "grants"
+	requireHolds    = "holds"
+	requireValidity = "validity"
 )
 
-var requirements = []string{requireGrants, requireHolds}
+var requirements = []string{requireGrants, requireHolds, requireValidity}
 
 // canonicalRequire returns a value of [Scenario.Require] with its words in lower case.
 func canonicalRequire(list string) string {
@@ -31,6 +32,11 @@ func canonicalRequire(list string) string {
 // requires reports whether a normalized scenario has the requirement.
 func (s *Scenario) requires(requirement string) bool {
 	return slices.Contains(strings.Split(s.Require, ","), requirement)
+}
+
+// requiresLiveness reports whether a normalized scenario has a requirement that sets time limits.
+func (s *Scenario) requiresLiveness() bool {
+	return s.requires(requireGrants) || s.requires(requireHolds)
 }
 
 // checkRequire validates Require in a scenario whose defaults have been applied.

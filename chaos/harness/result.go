@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/about"
 	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
@@ -33,7 +34,9 @@ type Result struct {
 
 	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
 	// "activity" and "expiry". Then come "availability" if [Scenario.Require] has "grants",
-	// "retention" if it has "holds", and the results of [Config.Checks].
+	// "retention" if it has "holds", "validity" if it has that, and the results of [Config.Checks].
+	// If a failure proves that the lock breaks a rule of Redlock, a failed check follows whose name
+	// is "rule: " and that rule.
 	Checks []check.Outcome
 
 	// NeededTTL is a TTL with which the lock should get a verdict, if the run was inconclusive and
@@ -120,7 +123,13 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	// Explain the failure that decides the verdict. An expected safety violation is not that failure.
 	failsForLiveness := expectsViolation && checks.explanation != nil
 	if first(safety, check.Failed) != nil && !failsForLiveness {
-		input.Explanation = explain.First(input, rec.transcript)
+		var breaches []rules.Breach
+		input.Explanation, breaches = explain.First(input, rec.transcript, checks.claims)
+		checks.breaches = append(checks.breaches, breaches...)
+	}
+	if r.Verdict == Fail {
+		r.Checks = append(r.Checks, checks.brokenRules()...)
+		input.Checks = r.Checks
 	}
 	return r, input
 }

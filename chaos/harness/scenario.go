@@ -52,7 +52,7 @@ type Scenario struct {
 	// time is short compared with the holds and the loss guard.
 	MinGrants int `json:"min_grants"`
 
-	// Require adds checks of liveness: "grants", "holds", or both as a list.
+	// Require adds checks: "grants", "holds", "validity", or several of them as a list.
 	//
 	// With "grants", the run fails if the lock is requested but has no holder for longer than TTL plus
 	// Recovery, while only a minority of the nodes has a fault. For a pass, one such fault must
@@ -65,8 +65,14 @@ type Scenario struct {
 	// has no faults. The harness retries a driver's failed Extend every twentieth of the TTL.
 	//
 	// If the lock is too slow for the TTL (see Scale), a failure of either check becomes
-	// inconclusive. A run without Require suggests the scenario "minority-down" if a fault of a
+	// inconclusive. A run with neither check suggests the scenario "minority-down" if a fault of a
 	// minority blocked the lock.
+	//
+	// With "validity", the run fails if a library claims its lock for longer than its keys can last:
+	// one TTL after a node executed the client's latest command, at the highest rate of the
+	// scenario's "clock-rate" faults. If the scenario has a "slow" fault, a pass needs an acquisition
+	// during that fault, and an extension if the lock supports that. The delay must therefore fit
+	// within the lock's node timeout, and Scale does not change it. A command skips this check.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults

@@ -139,7 +139,7 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		"faults: []\nnodes: 2.5":           `s.yaml:2: nodes: got "2.5", want a whole number`,
 		"faults: []\nhold: 1-2":            "s.yaml:2: hold: got \"1-2\", want a duration or a range",
 		"faults: []\nrequire: grant":       `s.yaml:2: require: got "grant"; did you mean grants?`,
-		"faults: []\nrequire: [holds, up]": `s.yaml:2: require: got "up"; want one of grants, holds`,
+		"faults: []\nrequire: [holds, up]": `s.yaml:2: require: got "up"; want one of grants, holds, validity`,
 		"faults: []\nrecovery: 2s\nredlock: {loss_guard: 3s}\nrequire: grants": "s.yaml:4: require: grants needs a recovery of at least 3s",
 		"faults: []\nrequire: []":               "s.yaml:2: require: must not be zero or empty",
 		"faults: []\nnodes: 2\nrequire: grants": "s.yaml:3: require: grants needs at least three nodes",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/internal/workload"
+	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -23,7 +24,11 @@ func (s Scenario) WithTTL(ttl time.Duration) Scenario {
 		}
 		for i := range s.Faults {
 			f := &s.Faults[i]
-			times = append(times, &f.At, &f.For, &f.Every, &f.By)
+			times = append(times, &f.At, &f.For, &f.Every)
+			// The delay that tests the validity must fit within a node timeout, whatever the TTL is.
+			if !defaults.requires(requireValidity) || defaults.Faults[i].Name != plan.Slow {
+				times = append(times, &f.By)
+			}
 		}
 		for _, t := range times {
 			*t = time.Duration(min(float64(*t)*float64(ttl)/float64(defaults.TTL), float64(time.Hour))).Round(time.Microsecond)

@@ -32,6 +32,10 @@ func TestASlowLockGetsAVerdictOnEveryShippedScenario(t *testing.T) {
 			var log strings.Builder
 			r := simulate(t, harness.Config{Scenario: shipped(t, name), Driver: flaws{slowStart: time.Second}.driver, Seed: 1, Log: &log})
 			assert.Equal(t, map[bool]harness.Verdict{true: harness.Pass, false: harness.Fail}[p.Breaks == ""], r.Verdict, r.Reason)
+			if shipped(t, name).TTL >= 6*time.Second { // its own TTL is long enough
+				assert.Equal(t, p.Length, r.History.Length)
+				return
+			}
 			assert.Contains(t, r.Reason, "scaled to a TTL of 6s")
 			assert.Contains(t, log.String(), "scaled by 3")
 			assert.Equal(t, 3*p.Length, r.History.Length)

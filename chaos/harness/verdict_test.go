@@ -153,7 +153,8 @@ func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
 }
 
 func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T) {
-	violations := map[string]string{
+	reasons := map[string]string{
+		"two-down":      "no violation; nodes whose failure was not tested: 1-3",
 		"clock-step":    "two clients held the lock; the scenario breaks assumption A1 (clocks)",
 		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
 		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",
@@ -164,7 +165,7 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 			require.NoError(t, err)
 			s.Hold = plan.Span{Min: 400 * ms, Max: 600 * ms} // fewer commands, to save CPU
 			r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
-			assert.Equal(t, cmp.Or(violations[strings.TrimSuffix(name, "-spaced")], "no violation"), r.Reason)
+			assert.Equal(t, cmp.Or(reasons[strings.TrimSuffix(name, "-spaced")], "no violation"), r.Reason)
 			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
 		})
 	}

@@ -22,3 +22,10 @@ func Names() (names []string) {
 	slices.Sort(names)
 	return names
 }
+
+// Conformance returns the names of the scenarios that test the rules of Redlock, which the chaos
+// command runs for "-scenario conformance". A correct Redlock passes all of them, in about three
+// minutes.
+func Conformance() []string {
+	return []string{"crashed-holder", "split-brain", "holder-cut-off", "slow-replies", "lost-replies", "two-down", "minority-down"}
+}

@@ -1,15 +1,17 @@
 // Package explain describes the first violation of a harness run. It says in a sentence what the
-// history shows, and lists the calls, commands and faults that led to the violation.
+// history shows, and lists the calls, commands and faults that led to the violation. If the commands
+// prove that the lock breaks a rule of Redlock, it also names that rule.
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/assume"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
 )
@@ -26,36 +28,59 @@ type violation struct {
 	cited history.Event // the Extend or Release whose commands the explanation names, if any
 }
 
-// First explains the run's first safety violation, or returns nil if there is none. The run must be over.
-func First(run report.Run, t *Transcript) *report.Explanation {
-	run = run.Complete()
-	run.Marks = slices.DeleteFunc(run.Marks, func(m report.Mark) bool { return m.Kind == report.StaleWrite || len(m.Clients) == 0 })
-	m := run.First("", "")
-	if m == nil {
-		return nil
-	}
+// First explains the run's first safety violation, or returns nil if there is none. It also returns
+// the breaches of rules that the run's overlaps prove. The run must be over.
+func First(run report.Run, t *Transcript, claims []Claim) (e *report.Explanation, breaches []rules.Breach) {
+	marks := slices.DeleteFunc(run.Complete().Marks, func(m report.Mark) bool { return m.Kind == report.StaleWrite || len(m.Clients) == 0 })
+	slices.SortStableFunc(marks, func(a, b report.Mark) int { return cmp.Compare(a.From, b.From) })
+	intervals := run.History.Intervals()
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	v := &violation{Intervals: run.History.Intervals(), transcript: t, clients: slices.Clone(m.Clients), title: string(m.Kind)}
+	for i, m := range marks {
+		if i > 0 && m.Kind != report.Overlap {
+			continue
+		}
+
+		v := &violation{Intervals: intervals, transcript: t, clients: slices.Clone(m.Clients), title: string(m.Kind)}
+		cause := v.describeMark(m, claims, i == 0)
+		if cause.Rule != "" {
+			breaches = append(breaches, cause)
+		}
+		if i == 0 {
+			e = v.explanation(cause.Evidence + v.truncation() + v.faultSummary())
+		}
+	}
+	return e, breaches
+}
+
+// describeMark says what led to a finding, and sets the violation's span and title.
+func (v *violation) describeMark(m report.Mark, claims []Claim, isEarliest bool) rules.Breach {
 	first := v.holdOf(m.Clients[0], m.From, nil)
 	v.Span = history.Span{From: first.Asked, To: m.From}
-	var text string
 	switch m.Kind {
 	case report.Overlap:
 		v.title = "two holders, for " + words.Length(m.To-m.From)
-		text = v.overlap(first, v.holdOf(m.Clients[1], m.From, first))
+		o := overlap{violation: v, first: first, second: v.holdOf(m.Clients[1], m.From, first), claims: claims, isEarliest: isEarliest}
+		return o.cause()
 	case report.LostUpdate:
-		text = fmt.Sprintf("%s %s, %s after it acquired the lock.", history.Owner(first.Client), m.Text, words.Length(m.From-first.From))
+		text := fmt.Sprintf("%s %s, %s after it acquired the lock.", history.Owner(first.Client), m.Text, words.Length(m.From-first.From))
 		if first.To < m.From {
 			text += " Its lock had expired " + words.Length(m.From-first.To) + " earlier."
 		}
+		return rules.Breach{Evidence: text}
 	default:
-		v.To, v.title, text = m.To, "violation", words.Clean(m.Text)+"."
+		v.To, v.title = m.To, "violation"
+		return rules.Breach{Evidence: words.Clean(m.Text) + "."}
 	}
-	if len(t.commands) == maxCommands && t.commands[maxCommands-1].at < v.To {
-		text += " Only the first " + words.Plural(maxCommands, "command") + " of the run were recorded."
+}
+
+// truncation returns a sentence if the transcript ends before the violation, and otherwise "".
+func (v *violation) truncation() string {
+	if commands := v.transcript.commands; len(commands) < maxCommands || commands[maxCommands-1].at >= v.To {
+		return ""
 	}
-	return v.explanation(text + v.faultSummary())
+	return " Only the first " + words.Plural(maxCommands, "command") + " of the run were recorded."
 }
 
 // holdOf returns the client's last hold interval that began at or before the given time. It skips
@@ -83,55 +108,6 @@ func (v *violation) lastExtend(token string) *history.Event {
 	return v.lastCall(func(e *history.Event) bool { return e.Kind == history.Extended && e.Token == token })
 }
 
-// overlap describes what happened between the start of the first hold and the start of the second.
-func (v *violation) overlap(first, second *history.Belief) string {
-	holder, other, ttl := history.Owner(first.Client), history.Owner(second.Client), words.Length(v.MaxTTL)
-	if e := v.lastExtend(second.Token); e != nil && e.Class == history.OK { // the second hold began with this call
-		return fmt.Sprintf("%s's Extend succeeded after its lock had expired, while %s held the lock.%s", other, holder, v.sentIn(e))
-	}
-	extend := v.lastExtend(first.Token)
-	switch {
-	case extend != nil && extend.At > v.To:
-		return fmt.Sprintf("%s acquired the lock during %s's Extend.%s", other, holder, v.sentIn(extend))
-	case extend != nil && extend.Class != history.OK:
-		return fmt.Sprintf("%s's Extend failed, and %s acquired the lock while %[1]s's library still reported it as valid.%[3]s", holder, other, v.sentIn(extend))
-	}
-	renewed, how := v.lastRenewal(first, extend)
-	text := fmt.Sprintf("%s acquired the lock %s after %s's %s", other, words.Length(v.To-renewed), holder, how)
-	if v.To-renewed > v.MaxTTL*9/10 { // nodes start the TTL shortly before the call returns
-		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder.", text, ttl, holder)
-	}
-	late := v.lastCall(func(e *history.Event) bool { return e.Token != first.Token && e.Called >= first.From })
-	keysLost := slices.ContainsFunc(v.faults(), func(f history.Episode) bool { return assume.CanLoseKeys(f.Fault) })
-	if late != nil && !keysLost { // a lost key is a likelier cause than a late call
-		v.clients = append(v.clients, late.Client)
-		return fmt.Sprintf("%s called %s after its own lock had ended, while %s held the lock.%s Then %s acquired the lock too.",
-			history.Owner(late.Client), callNames[late.Kind], holder, v.sentIn(late), other)
-	}
-	text += ", although the TTL is " + ttl + "."
-	if extend != nil {
-		text += v.sentIn(extend)
-	}
-	return text
-}
-
-// lastRenewal returns the time and a description of the last event that can have reset the hold's
-// TTL. The parameter extend is the hold's last successful Extend, or nil. Later Redis commands
-// count too, because a wrapper or a background goroutine renews a lock without a recorded call.
-func (v *violation) lastRenewal(b *history.Belief, extend *history.Event) (at time.Duration, how string) {
-	at, how = b.From, "Acquire had succeeded"
-	if extend != nil {
-		at, how = extend.At, "Extend had succeeded"
-	}
-	stragglers := at + v.MaxTTL/10 // slower nodes may reply after the call has returned
-	for _, c := range v.transcript.commands {
-		if c.client == b.Client && max(at, stragglers) < c.at && c.at <= v.To {
-			at, how = c.at, "last command ("+c.label()+")"
-		}
-	}
-	return at, how
-}
-
 // sentIn returns a sentence that names the commands of an Extend or Release, and marks that call
 // for highlighting.
 func (v *violation) sentIn(call *history.Event) string {
@@ -152,35 +128,68 @@ func (v *violation) isCited(client int, at time.Duration) bool {
 	return client != 0 && client == v.cited.Client && v.cited.Called <= at && at <= v.cited.At
 }
 
-// faults returns the last faults that affected the involved clients or their nodes.
-func (v *violation) faults() (faults []history.Episode) {
-	for _, f := range v.Faults {
-		if f.Meets(v.Span) && !slices.Contains(v.UnusedNodes, f.Node) && (f.Client == 0 || slices.Contains(v.clients, f.Client)) {
-			faults = append(faults, f)
+// usedNodes returns the nodes to which the lock connected.
+func (v *violation) usedNodes() (used []int) {
+	for node := 1; node <= v.Nodes; node++ {
+		if !slices.Contains(v.UnusedNodes, node) {
+			used = append(used, node)
 		}
 	}
-	return last(faults, maxFaults)
+	return used
 }
 
-func (v *violation) faultSummary() string {
-	var names []string
-	for _, f := range v.faults() {
-		names = append(names, faultText(&f))
+// faults returns the faults that affected the involved clients or their nodes, in the order in which
+// they began. Of a fault that repeats on the same target, it returns only the last episode.
+func (v *violation) faults() (faults []history.Episode) {
+	for _, f := range v.Faults {
+		if !f.Meets(v.Span) || slices.Contains(v.UnusedNodes, f.Node) || f.Client != 0 && !slices.Contains(v.clients, f.Client) {
+			continue
+		}
+		faults = slices.DeleteFunc(faults, func(old history.Episode) bool {
+			return old.Fault == f.Fault && old.Node == f.Node && old.Client == f.Client
+		})
+		faults = append(faults, f)
 	}
-	if slices.Sort(names); len(names) == 0 {
+	return faults
+}
+
+// faultSummary returns a sentence about the faults during the violation's span.
+func (v *violation) faultSummary() string {
+	faults := v.faults()
+	if len(faults) == 0 {
 		return " No fault was active."
 	}
-	return " Faults at the time: " + words.Listed(slices.Compact(names)) + "."
+	return " Faults at the time: " + faultList(faults) + "."
 }
 
-func faultText(f *history.Episode) string {
+// faultList names each fault once, with all its nodes.
+func faultList(faults []history.Episode) string {
+	var names []string
+	for _, f := range faults {
+		var nodes []int
+		for _, other := range faults {
+			if other.Fault == f.Fault && other.Client == f.Client {
+				nodes = append(nodes, other.Node)
+			}
+		}
+		names = append(names, faultText(&f, nodes...))
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), "; ")
+}
+
+// isFaulty reports whether a fault of the node, or of a connection to it, was active at the given time.
+func (v *violation) isFaulty(node int, at time.Duration) bool {
+	return slices.ContainsFunc(v.Faults, func(f history.Episode) bool { return f.Node == node && f.From <= at && at <= f.To })
+}
+
+// faultText names a fault and its targets. The nodes are ignored for a fault of a client.
+func faultText(f *history.Episode, nodes ...int) string {
 	switch {
 	case f.Client == 0:
-		return fmt.Sprintf("%s on node %d", f.Fault, f.Node)
+		return f.Fault + " on " + nodeList(nodes)
 	case f.Node == 0:
 		return f.Fault + " on " + history.Owner(f.Client)
 	}
-	return fmt.Sprintf("%s between %s and node %d", f.Fault, history.Owner(f.Client), f.Node)
+	return fmt.Sprintf("%s between %s and %s", f.Fault, history.Owner(f.Client), nodeList(nodes))
 }
-
-func last[T any](all []T, n int) []T { return all[max(len(all)-n, 0):] }

@@ -17,7 +17,7 @@ func TestAHolderThatRenewsIsNotBlamedForAFault(t *testing.T) {
 		transcript := newTranscript()
 		transcript.Now = func() time.Duration { return renewal }
 		transcript.Add(1, 1, []string{"PEXPIRE", "job", "2000"})
-		return First(report.Run{
+		e, _ := First(report.Run{
 			History: &history.History{Header: history.Header{Nodes: 1, MaxTTL: 2 * s}, Events: []history.Event{
 				{At: 1 * s, Kind: history.Holds, Client: 1, Token: "a", Until: 9 * s},
 				{At: 3 * s, Kind: history.Released, Client: 3, Token: "late", Called: 2 * s},
@@ -26,7 +26,8 @@ func TestAHolderThatRenewsIsNotBlamedForAFault(t *testing.T) {
 				{At: 6 * s, Kind: history.Holds, Client: 2, Token: "b", Until: 9 * s},
 			}},
 			Marks: []report.Mark{{Kind: report.Overlap, From: 6 * s, To: 9 * s, Clients: []int{1, 2}}},
-		}, transcript).Text
+		}, transcript, nil)
+		return e.Text
 	}
 	assert.Equal(t, "client-2 acquired the lock 1.5 s after client-1's last command (PEXPIRE), although the TTL is 2 s. Faults at the time: flush on node 1.", explain(4500*time.Millisecond))
 	assert.Contains(t, explain(s), "5 s after client-1's Acquire had succeeded. The TTL is 2 s, but client-1 still acted as the holder.")

@@ -17,7 +17,6 @@ const (
 	maxBefore = 14 // for each involved client, up to the violation
 	maxAfter  = 3  // for each involved client, after the violation
 	maxOthers = 6  // for all other clients together
-	maxFaults = 6
 )
 
 // fanOut is the time within which equal commands to different nodes become one step.
@@ -64,7 +63,7 @@ func (v *violation) steps() (steps []step) {
 		add(step{at: c.at, command: c})
 	}
 	for _, f := range v.faults() {
-		text := faultText(&f)
+		text := faultText(&f, f.Node)
 		if f.Length() >= time.Millisecond {
 			text += ", until " + words.Instant(f.To)
 		}
@@ -161,7 +160,7 @@ func (c *command) repeats(other *command) bool {
 	return c.client == other.client && *c.request == *other.request
 }
 
-// limited keeps each client's steps that are closest to the violation.
+// limited keeps all faults, and each client's steps that are closest to the violation.
 func (v *violation) limited(steps []step) []step {
 	const others = -1 // stands for all clients that are not involved
 	nearest := func(steps []step, involved, uninvolved int) (kept []step) {
@@ -171,7 +170,7 @@ func (v *violation) limited(steps []step) []step {
 			if client != 0 && !slices.Contains(v.clients, client) {
 				client, limit = others, uninvolved
 			}
-			if counts[client]++; counts[client] <= limit {
+			if counts[client]++; counts[client] <= limit || s.Kind == "fault" {
 				kept = append(kept, s)
 			}
 		}

@@ -1,14 +1,18 @@
 package explain
 
 import (
+	"bytes"
 	"crypto/sha1" //nolint:gosec // Redis identifies a script by its SHA-1 digest
 	"fmt"
 	"regexp"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/words"
 )
@@ -20,6 +24,7 @@ const (
 	maxRequest  = 200
 	maxReply    = 60
 	maxScript   = 3000
+	maxKeys     = 16 // the names of keys that Inspect reads
 )
 
 // omitted lists the commands that are not recorded, because they can contain credentials or only
@@ -32,9 +37,11 @@ type Transcript struct {
 	Now    func() time.Duration // the clock of the history
 	Redact func(string) string  // removes credentials from a text
 
-	mu       sync.Mutex
-	commands []*command         // guarded by mu
-	scripts  map[string]*script // by digest; guarded by mu
+	mu          sync.Mutex
+	commands    []*command         // in the order of their field sent; guarded by mu
+	scripts     map[string]*script // by digest; guarded by mu
+	keys        []string           // the first keys that clients have written; guarded by mu
+	inspections []inspection       // guarded by mu
 }
 
 type command struct {
@@ -42,8 +49,14 @@ type command struct {
 	client, node int
 	sent         time.Duration
 	at           time.Duration // when the server replied; equal to sent if it has not replied
-	reply        string
+	reply        string        // ends with the fault in parentheses, if there is a fault
+	fault        proxy.Kind    // the fault that hit the command or its reply, or ""
+	executed     bool          // the server replied, whether or not the reply reached the client
+	failed       bool          // the server replied with an error
 }
+
+// result returns the server's reply without the fault.
+func (c *command) result() string { return strings.TrimSuffix(c.reply, " ("+string(c.fault)+")") }
 
 // A request is the text of a command. Consecutive identical commands share one request.
 type request struct {
@@ -74,6 +87,7 @@ func (t *Transcript) Add(client, node int, args []string) func(reply []byte, fau
 	if n := len(t.commands); n > 0 && *t.commands[n-1].request == *r {
 		r = t.commands[n-1].request
 	}
+	t.noteKeysLocked(r, args)
 	now := t.Now()
 	c := &command{request: r, client: client, node: node, sent: now, at: now, reply: "(no reply seen)"}
 	t.commands = append(t.commands, c)
@@ -84,10 +98,36 @@ func (t *Transcript) Add(client, node int, args []string) func(reply []byte, fau
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if c.reply = text; reply != nil {
-			c.at = t.Now()
+		c.reply, c.fault = text, fault
+		if reply != nil {
+			c.at, c.executed, c.failed = t.Now(), true, bytes.HasPrefix(reply, []byte("-"))
 		}
 	}
+}
+
+// noteKeysLocked remembers the keys of a command that can store a lock.
+func (t *Transcript) noteKeysLocked(r *request, args []string) {
+	var keys []string
+	switch {
+	case r.script != nil:
+		count, _ := strconv.Atoi(args[2])
+		keys = args[3:][:min(max(count, 0), len(args)-3)]
+	case strings.HasPrefix(r.name, "SET") && len(args) > 1:
+		keys = args[1:2]
+	}
+
+	for _, key := range keys {
+		if len(t.keys) < maxKeys && !slices.Contains(t.keys, key) {
+			t.keys = append(t.keys, key)
+		}
+	}
+}
+
+// sentLocked returns the commands that clients sent during s.
+func (t *Transcript) sentLocked(s history.Span) []*command {
+	first := sort.Search(len(t.commands), func(i int) bool { return t.commands[i].sent >= s.From })
+	end := sort.Search(len(t.commands), func(i int) bool { return t.commands[i].sent > s.To })
+	return t.commands[first:max(first, end)]
 }
 
 // parseLocked returns the request for a command, and notes any script in it.

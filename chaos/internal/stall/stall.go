@@ -3,6 +3,7 @@
 package stall
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,6 +22,13 @@ type Meter struct {
 	last    time.Time     // the time of the latest sample; guarded by mu
 	longest time.Duration // guarded by mu
 	total   time.Duration // guarded by mu
+	recent  []Stall       // guarded by mu
+}
+
+// A Stall is a time in which the process was not scheduled.
+type Stall struct {
+	End    time.Time
+	Length time.Duration
 }
 
 // Start starts measuring. The caller must call Stop.
@@ -46,6 +54,7 @@ func (m *Meter) sample() {
 	m.longest, m.last = max(m.longest, late), now
 	if late >= minStall {
 		m.total += late
+		m.recent = append(m.recent, Stall{End: now, Length: late})
 	}
 }
 
@@ -60,6 +69,17 @@ func (m *Meter) Total() time.Duration {
 	return m.total
 }
 
+// Recent returns the stalls of at least 20 ms since Start or the previous Take. Call it before Stop.
+func (m *Meter) Recent() []Stall {
+	if m == nil {
+		return nil
+	}
+	m.sample() // after a stall, the caller may run before the poller
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.recent)
+}
+
 // Take returns the longest stall since Start or the previous Take. Call it before Stop.
 func (m *Meter) Take() time.Duration {
 	if m == nil {
@@ -69,7 +89,7 @@ func (m *Meter) Take() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	longest := m.longest
-	m.longest = 0
+	m.longest, m.recent = 0, nil
 	return longest
 }
 

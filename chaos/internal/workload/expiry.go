@@ -38,6 +38,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		second = other.try(r.Recovery)
 		return second != nil || renewed
 	})
+	waited := r.Log.Now()
 	if first.job != nil {
 		one.record(history.Event{Kind: history.Wake})
 	} else if second != nil {
@@ -52,6 +53,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	case second == nil && first.job != nil: // a command reports no validity, so this is no failure
 		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
 	case second == nil:
+		r.result.ExpiryWait = history.Span{From: waited - r.Recovery, To: waited}
 		return check.Failed, "no grant within " + words.Length(r.Recovery) + " after the holder's validity ended"
 	}
 	defer second.release()

@@ -41,6 +41,7 @@ func (c *client) granted(lock driver.Lock, call int) *hold {
 		h.release()
 		return nil
 	}
+	c.ranJob.Store(h.job != nil)
 	h.check()
 	return h
 }

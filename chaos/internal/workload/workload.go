@@ -44,6 +44,9 @@ type Config struct {
 	// lock is then the fault of the library, and not of the workload.
 	RetryExtend bool
 
+	// Blocked is called periodically while nobody gets the lock. Run requires it.
+	Blocked func()
+
 	SkipExpiry bool        // the lock has no TTL
 	Connected  func() bool // reports whether any client has connected to a node
 	Passwords  []string    // the nodes' passwords, in every encoding that clients receive
@@ -67,8 +70,9 @@ type run struct {
 	replace   chan struct{}            // a semaphore, held while a client is being replaced
 	result    Result                   // complete when the workers have returned
 	workers   sync.WaitGroup
-	closers   sync.WaitGroup // tracks Close calls, which can hang like any driver call
+	closers   sync.WaitGroup // tracks watchGrants, and Close calls, which can hang like any driver call
 	lastGrant atomic.Int64   // the time of the latest grant, on the log's clock
+	ranJob    atomic.Bool    // a command has got the lock
 	over      atomic.Bool    // tells workers to return after their current attempt
 }
 
@@ -77,6 +81,8 @@ type Result struct {
 	Stderr      []byte        // the error output of the clients that are commands
 	Expiry      check.Outcome // the outcome of the expiry test; Name is empty
 	ExpiryStart time.Duration // when the expiry test began, or was skipped
+	ExpiryWait  history.Span  // the end of the wait for a lock that did not expire
+	IsCommand   bool          // the holders were commands, which report no validity
 	TooSlow     bool          // the TTL was too short for the expiry test
 }
 
@@ -88,6 +94,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		return Result{}, err
 	}
 	result := r.result
+	result.IsCommand = r.ranJob.Load()
 	for i := range r.clients {
 		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
 			stderr := r.Redact(string(bytes.TrimSpace(c.command.stderr)))
@@ -125,6 +132,8 @@ func (r *run) run(ctx context.Context) error {
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
+	r.closers.Go(func() { r.watchGrants(ctx) })
+
 	schedule := inject.Schedule{
 		Plan: r.Plan, Log: r.Log, IfHeld: r.holder,
 		Begin: func(s *plan.Step, target int) (func(), error) { return r.begin(ctx, s, target) },

@@ -1,0 +1,77 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// clockRate returns the highest rate at which the scenario runs the clock of a node, and at least 1.
+// A lock cannot know when a clock runs fast, so all its claims must allow for that rate.
+func (s *Scenario) clockRate() float64 {
+	rate := 1.0
+	for _, f := range s.Faults {
+		if f.Name == plan.ClockRate {
+			rate = max(rate, f.Rate)
+		}
+	}
+	return rate
+}
+
+// validity checks that a library never claims its lock for longer than the keys can last.
+func (c *checker) validity() check.Outcome {
+	switch {
+	case c.isCommand:
+		return validity.is(check.Skipped, "a command reports no validity")
+	case len(c.grants) == 0:
+		return validity.is(check.Skipped, "the lock was never granted")
+	case len(c.claims) == 0:
+		return validity.is(check.Inconclusive, "the proxies saw no command of a holder")
+	}
+
+	rate := c.scenario.clockRate()
+	if slices.ContainsFunc(c.claims, func(claim explain.Claim) bool { return claim.Excess() > 0 }) {
+		claim, explanation, breach := explain.Overstated(c.Intervals, c.transcript, c.claims)
+		text := fmt.Sprintf("%s claimed %s more than its keys can last at a clock rate of %v", history.Owner(claim.Client), words.Length(claim.Excess()), rate)
+		c.mark(claim.Call, text, explanation)
+		c.breaches = append(c.breaches, breach)
+		return validity.is(check.Failed, text)
+	}
+
+	if call := c.undelayedCall(); call != "" {
+		return validity.is(check.Inconclusive, "no "+call+" succeeded while replies were delayed; the delay must fit within the lock's node timeout")
+	}
+	return validity.is(check.Passed, fmt.Sprintf("%s fit the keys' lifetime at a clock rate of %v", words.Plural(len(c.claims), "claim"), rate))
+}
+
+// undelayedCall returns "acquisition" or "extension" if the scenario delays replies, but such calls
+// succeeded only at other times. Otherwise it returns "".
+func (c *checker) undelayedCall() string {
+	if !slices.Contains(c.plan.Faults(), plan.Slow) {
+		return ""
+	}
+
+	succeeded, delayed := map[bool]bool{}, map[bool]bool{} // by IsExtension
+	for _, claim := range c.claims {
+		succeeded[claim.IsExtension] = true
+		for _, f := range c.Faults {
+			affectsClient := f.Client == 0 || f.Client == claim.Client
+			if f.Fault == plan.Slow && affectsClient && f.From <= claim.Call.From && claim.Call.To <= f.To {
+				delayed[claim.IsExtension] = true
+			}
+		}
+	}
+
+	switch {
+	case !delayed[false]:
+		return "acquisition"
+	case succeeded[true] && !delayed[true]:
+		return "extension"
+	}
+	return ""
+}

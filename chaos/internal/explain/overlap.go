@@ -1,0 +1,190 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/assume"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// An overlap is a violation in which the second hold began during the first.
+type overlap struct {
+	*violation
+	first, second *history.Belief
+	claims        []Claim
+	isEarliest    bool // the run has no earlier violation
+}
+
+// cause describes what happened between the start of the first hold and the start of the second. It
+// prefers the causes that it can prove, and names a rule only for those.
+func (o *overlap) cause() rules.Breach {
+	for _, find := range []func() rules.Breach{
+		o.overstatedValidity, o.lateExtension, o.smallQuorum, o.unfinishedExtension, o.lateCall, o.plainDelete,
+	} {
+		if b := find(); b.Evidence != "" {
+			return b
+		}
+	}
+	return rules.Breach{Evidence: o.timing()}
+}
+
+// overstatedValidity applies if the first holder still claimed the lock after its keys had expired.
+func (o *overlap) overstatedValidity() rules.Breach {
+	for _, c := range slices.Backward(o.claims) {
+		if c.Holding == o.first.Holding && c.Excess() > 0 && c.hasCommand() && o.To < c.until && o.isExpired(c.executed) {
+			text := fmt.Sprintf("%s acquired the lock after %s's keys had expired. ", history.Owner(o.second.Client), history.Owner(c.Client))
+			return rules.Breach{Rule: rules.Validity, Evidence: text + c.describe()}
+		}
+	}
+	return rules.Breach{}
+}
+
+// lateExtension applies if the second hold began with an extension instead of an acquisition.
+func (o *overlap) lateExtension() (b rules.Breach) {
+	extend := o.lastExtend(o.second.Token)
+	if extend == nil || extend.Class != history.OK {
+		return b
+	}
+
+	b.Evidence = fmt.Sprintf("%s's Extend succeeded after its lock had expired, while %s held the lock.%s",
+		history.Owner(o.second.Client), history.Owner(o.first.Client), o.sentIn(extend))
+	if o.mustHaveKeys() {
+		b.Rule = rules.Ownership
+	}
+	return b
+}
+
+// smallQuorum applies if either hold rests on a call to which only a minority of the nodes agreed.
+func (o *overlap) smallQuorum() rules.Breach {
+	if o.Nodes-len(o.UnusedNodes) < o.Quorum { // such a lock has its own quorum, which may be safe
+		return rules.Breach{}
+	}
+	for _, hold := range []*history.Belief{o.second, o.first} {
+		name, call := o.lastSuccess(hold)
+		votes := o.transcript.votesLocked(hold.Client, call, o.Nodes)
+		if n := len(votes.agreed); 0 < n && n < o.Quorum {
+			text := fmt.Sprintf("%s's %s succeeded, although %s. A majority is %d, whether or not the other nodes answer.",
+				history.Owner(hold.Client), name, votes, o.Quorum)
+			return rules.Breach{Rule: rules.Majority, Evidence: text}
+		}
+	}
+	return rules.Breach{}
+}
+
+// unfinishedExtension applies if the keys disappeared early, during or after an extension that had
+// not succeeded. If the keys have just expired, such an extension was harmless.
+func (o *overlap) unfinishedExtension() (b rules.Breach) {
+	holder, other := history.Owner(o.first.Client), history.Owner(o.second.Client)
+	_, success := o.lastSuccess(o.first)
+	switch extend := o.lastExtend(o.first.Token); {
+	case extend == nil || o.isExpired(success.To):
+	case extend.At > o.To:
+		b.Evidence = fmt.Sprintf("%s acquired the lock during %s's Extend.%s", other, holder, o.sentIn(extend))
+	case extend.Class != history.OK:
+		b.Evidence = fmt.Sprintf("%s's Extend failed, and %s acquired the lock while %[1]s's library still reported it as valid.%[3]s",
+			holder, other, o.sentIn(extend))
+	}
+	return b
+}
+
+// lateCall applies if a former holder extended or released its expired lock during the first hold.
+func (o *overlap) lateCall() (b rules.Breach) {
+	late := o.lastCall(func(e *history.Event) bool {
+		former := o.BeliefOf(e)
+		// A release that is on time begins as soon as its hold ends.
+		isLate := former != nil && former.To <= o.first.From && e.Called-former.To > o.MaxTTL/100
+		return isLate && e.Called >= o.first.From
+	})
+	if late == nil || !o.mustHaveKeys() {
+		return b
+	}
+
+	o.clients = append(o.clients, late.Client)
+	b.Evidence = fmt.Sprintf("%s called %s after its own lock had ended, while %s held the lock.%s Then %s acquired the lock too.",
+		history.Owner(late.Client), callNames[late.Kind], history.Owner(o.first.Client), o.sentIn(late), history.Owner(o.second.Client))
+	if o.isEarliest { // otherwise the lock may not be exclusive even without a late call
+		b.Rule = rules.Ownership
+	}
+	return b
+}
+
+// plainDelete applies if another client deleted the first holder's key without checking its value.
+func (o *overlap) plainDelete() rules.Breach {
+	if !o.mustHaveKeys() {
+		return rules.Breach{}
+	}
+	_, success := o.lastSuccess(o.first)
+	votes := o.transcript.votesLocked(o.first.Client, success, o.Nodes)
+	for _, c := range o.transcript.sentLocked(history.Span{From: success.From, To: o.To}) {
+		set := votes.last[c.node]
+		if c.client != o.first.Client && c.isPlainDelete() && slices.Contains(votes.agreed, c.node) && c.sent >= set.at {
+			o.clients = append(o.clients, c.client)
+			text := fmt.Sprintf("%s, which did not hold the lock, deleted %s's key on node %d with %s. Then %s acquired the lock too.",
+				history.Owner(c.client), history.Owner(o.first.Client), c.node, c.label(), history.Owner(o.second.Client))
+			return rules.Breach{Rule: rules.Ownership, Evidence: text}
+		}
+	}
+	return rules.Breach{}
+}
+
+// timing compares the start of the second hold with the TTL of the first.
+func (o *overlap) timing() string {
+	holder, ttl := history.Owner(o.first.Client), words.Length(o.MaxTTL)
+	renewed, how := o.lastRenewal()
+	text := fmt.Sprintf("%s acquired the lock %s after %s's %s", history.Owner(o.second.Client), words.Length(o.To-renewed), holder, how)
+	if o.isExpired(renewed) {
+		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder.", text, ttl, holder)
+	}
+
+	text += ", although the TTL is " + ttl + "."
+	if extend := o.lastExtend(o.first.Token); extend != nil {
+		text += o.sentIn(extend)
+	}
+	return text
+}
+
+// isExpired reports whether keys that were renewed at the given time can have expired by the start of
+// the overlap. Nodes start the TTL shortly before a call returns.
+func (o *overlap) isExpired(renewed time.Duration) bool { return o.To-renewed > o.MaxTTL*9/10 }
+
+// mustHaveKeys reports whether only another client can have removed the first holder's keys.
+func (o *overlap) mustHaveKeys() bool {
+	renewed, _ := o.lastRenewal()
+	keysLost := slices.ContainsFunc(o.faults(), func(f history.Episode) bool { return assume.CanLoseKeys(f.Fault) })
+	return !keysLost && !o.isExpired(renewed)
+}
+
+// lastSuccess returns the name and the span of the last call that acquired or extended a hold before
+// the overlap.
+func (o *overlap) lastSuccess(hold *history.Belief) (name string, call history.Span) {
+	extend := o.lastCall(func(e *history.Event) bool {
+		return e.Kind == history.Extended && e.Token == hold.Token && e.Class == history.OK && e.At <= o.To
+	})
+	if extend != nil {
+		return "Extend", history.Span{From: extend.Called, To: extend.At}
+	}
+	return "Acquire", history.Span{From: hold.Asked, To: hold.From}
+}
+
+// lastRenewal returns the time and a description of the last event that can have reset the first
+// hold's TTL. Redis commands after the last successful call count too, because a wrapper or a
+// background goroutine renews a lock without a recorded call. Those of a failed Extend do not.
+func (o *overlap) lastRenewal() (at time.Duration, how string) {
+	name, call := o.lastSuccess(o.first)
+	at, how = call.To, name+" had succeeded"
+	if extend := o.lastExtend(o.first.Token); extend != nil && extend.At > at {
+		return at, how
+	}
+
+	stragglers := at + o.MaxTTL/10 // slower nodes may reply after the call has returned
+	for _, c := range o.transcript.sentLocked(history.Span{From: call.From, To: o.To}) {
+		if c.client == o.first.Client && max(at, stragglers) < c.at && c.at <= o.To {
+			at, how = c.at, "last command ("+c.label()+")"
+		}
+	}
+	return at, how
+}

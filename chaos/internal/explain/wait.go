@@ -1,0 +1,255 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// maxWaiters is the number of waiting clients whose steps an explanation lists in full.
+const maxWaiters = 2
+
+// A Wait is a span that exceeded its limit, and in which the lock was requested but had no holder.
+type Wait struct {
+	history.Span
+	Limit    time.Duration
+	Recovery time.Duration // the scenario's recovery time, after which the harness cancels a call
+	Summary  string        // sentences that describe the wait and its limit
+
+	// DuringOutage is set if a minority of the nodes had a fault. Otherwise all faults were over.
+	DuringOutage bool
+}
+
+// A Blockage explains a [Wait].
+type Blockage struct {
+	Explanation *report.Explanation
+	Breach      rules.Breach
+
+	// Leftover is the span in which a client should have deleted the keys that blocked the lock. It
+	// is zero if no such keys were found, or if they have no TTL.
+	Leftover history.Span
+}
+
+// Explain says why nobody got the lock. The run must be over.
+func (w Wait) Explain(run *history.Intervals, t *Transcript) (b Blockage) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	v := &violation{Intervals: run, transcript: t, title: "the wait reaches its limit of " + words.Length(w.Limit)}
+	v.Span = history.Span{From: w.From, To: w.From + w.Limit}
+	var calls []history.Call
+	for _, c := range run.Calls {
+		if c.From >= w.To || c.To <= w.From {
+			continue
+		}
+		calls = append(calls, c)
+		if len(v.clients) < maxWaiters && !slices.Contains(v.clients, c.Client) {
+			v.clients = append(v.clients, c.Client)
+		}
+	}
+	faults := v.faultSummary()
+	if !w.DuringOutage {
+		faults = v.earlierFaults()
+	}
+	details := v.waitingCalls(calls, w) + v.commonError(w.Span) + v.blockedHolder(w.Span)
+
+	var cause string
+	leftovers := v.leftovers(w)
+	switch dependence := v.dependence(w, calls); {
+	case dependence != "":
+		b.Breach = rules.Breach{Rule: rules.Minority, Evidence: dependence}
+		cause = " " + dependence
+	case v.isBlockedBy(leftovers):
+		b, cause = v.blameLeftovers(leftovers)
+	case w.DuringOutage && slices.ContainsFunc(calls, v.isSlowFailure):
+		cause = v.timeoutAdvice()
+	default:
+		cause = describeLeftovers(leftovers)
+	}
+	b.Explanation = v.explanation(w.Summary + faults + cause + details)
+	return b
+}
+
+// isSlowFailure reports whether a single attempt took a large part of the TTL, and ended with an error.
+func (v *violation) isSlowFailure(c history.Call) bool {
+	return c.Try && c.Outcome == history.Refused && c.Class != history.IsHeld && c.Length() >= v.MaxTTL/2
+}
+
+// earlierFaults returns a sentence about all faults before the violation, or "" if there were none.
+func (v *violation) earlierFaults() string {
+	run := &violation{Intervals: v.Intervals, Span: history.Span{To: v.To}}
+	for client := 1; client <= v.Clients; client++ {
+		run.clients = append(run.clients, client)
+	}
+
+	if faults := run.faults(); len(faults) > 0 {
+		return " Earlier faults: " + faultList(faults) + "."
+	}
+	return ""
+}
+
+// blameLeftovers describes the leftovers that block the lock. It moves the violation to the origin of
+// the first leftover, because the commands during the wait show only refusals.
+func (v *violation) blameLeftovers(all []*leftover) (b Blockage, text string) {
+	i := max(slices.IndexFunc(all, func(l *leftover) bool { return v.brokenRule(l) != "" }), 0)
+	all[0], all[i] = all[i], all[0]
+	l := all[0]
+
+	b.Breach = rules.Breach{Rule: v.brokenRule(l), Evidence: l.describe()}
+	v.Span, v.clients = v.origin(l), []int{l.set.client}
+	v.title = "the key stays on " + nodeList(l.nodes)
+	if l.ttl >= 0 {
+		b.Leftover = v.Span
+	}
+	return b, " Leftover keys blocked the lock." + describeLeftovers(all)
+}
+
+func describeLeftovers(all []*leftover) (text string) {
+	for _, l := range all[:min(len(all), maxLeftovers)] {
+		text += " " + l.describe()
+	}
+	return text
+}
+
+// dependence returns sentences that show that the lock needed or waited for a faulty node, or "".
+func (v *violation) dependence(w Wait, calls []history.Call) string {
+	if !w.DuringOutage {
+		return ""
+	}
+	used := v.usedNodes()
+	healthy := slices.DeleteFunc(slices.Clone(used), func(node int) bool { return v.isFaulty(node, w.From+w.Length()/2) })
+	if len(healthy) < v.Quorum {
+		return fmt.Sprintf("The lock used only %s. To be highly available, it must ask all %d nodes and need only a majority of them.",
+			nodeList(used), v.Nodes)
+	}
+
+	advice := v.timeoutAdvice()
+	for _, call := range calls {
+		if call.From < w.From || call.Outcome == history.Crashed {
+			continue
+		}
+		client, took := history.Owner(call.Client), words.Length(call.Length())
+		isSlow := call.Try && call.Length() >= v.MaxTTL
+		span := history.Span{From: call.From, To: min(call.To, v.To)}
+
+		// A quorum that was complete a TTL before the limit should have ended the wait.
+		granting := v.transcript.grantingLocked(call.Client, history.Span{From: span.From, To: min(span.To, v.To-v.MaxTTL)})
+		asked := v.transcript.askedLocked(call.Client, span)
+		skipped := slices.DeleteFunc(slices.Clone(healthy), func(node int) bool { return slices.Contains(asked, node) })
+		switch {
+		case len(granting) >= v.Quorum && isSlow:
+			return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt went on for %s.%s",
+				client, nodeList(granting), v.Nodes, took, advice)
+		case len(granting) >= v.Quorum && call.Try:
+			return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt failed after %s.",
+				client, nodeList(granting), v.Nodes, took)
+		case len(asked) < v.Quorum && len(skipped) > 0 && isSlow && span.Length() >= v.MaxTTL:
+			return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault.%s",
+				client, words.Length(span.Length()), nodeList(skipped), advice)
+		}
+	}
+	return ""
+}
+
+func (v *violation) timeoutAdvice() string {
+	return fmt.Sprintf(" The lock must ask all nodes at once, and not wait for a faulty node. If its timeouts are long compared with "+
+		"the TTL of %s, shorten them, or rerun with the -ttl that you use in production.", words.Length(v.MaxTTL))
+}
+
+// grantingLocked returns the most nodes on which the same SET NX of a client succeeded during s.
+func (t *Transcript) grantingLocked(client int, s history.Span) (most []int) {
+	nodes := map[request][]int{}
+	for _, c := range t.sentLocked(s) {
+		if c.client != client || c.at > s.To || !c.didSet() || slices.Contains(nodes[*c.request], c.node) {
+			continue
+		}
+		nodes[*c.request] = append(nodes[*c.request], c.node)
+		if len(nodes[*c.request]) > len(most) {
+			most = nodes[*c.request]
+		}
+	}
+	return most
+}
+
+// askedLocked returns the nodes that executed a command of the client during s.
+func (t *Transcript) askedLocked(client int, s history.Span) (nodes []int) {
+	for _, c := range t.sentLocked(s) {
+		if c.client == client && c.executed && c.at <= s.To && !slices.Contains(nodes, c.node) {
+			nodes = append(nodes, c.node)
+		}
+	}
+	return nodes
+}
+
+// waitingCalls returns sentences that say how the acquire calls during the wait ended.
+func (v *violation) waitingCalls(calls []history.Call, w Wait) string {
+	var held, failed, pending int
+	var longest time.Duration
+	for _, c := range calls {
+		longest = max(longest, c.Length())
+		switch {
+		case c.Outcome != history.Refused || c.To > w.To:
+			pending++
+		case c.Class == history.IsHeld:
+			held++
+		default:
+			failed++
+		}
+	}
+	var results []string
+	add := func(count int, result string) {
+		if count > 0 {
+			results = append(results, words.Thousands(count)+" "+result)
+		}
+	}
+	add(failed, "failed with an error")
+	add(held, "reported the lock as held")
+	add(pending, "outlasted the wait")
+	text := fmt.Sprintf(" During the wait, the clients made %s: %s.", words.Plural(len(calls), "acquire call"), words.Listed(results))
+	if longest >= w.Recovery {
+		text += " The harness cancelled the longest call after " + words.Length(w.Recovery) + "."
+	} else {
+		text += " The longest call took " + words.Length(longest) + "."
+	}
+	for _, e := range v.Events {
+		if e.Kind == history.Failed && e.Text != "" && w.From < e.At && e.At <= w.To {
+			return text + fmt.Sprintf(" The first error was %q.", words.Clean(e.Text))
+		}
+	}
+	return text
+}
+
+// commonError returns a sentence about the nodes' most frequent error during wait, or "". A library
+// may hide that error from its caller.
+func (v *violation) commonError(wait history.Span) string {
+	counts := map[string]int{}
+	for _, c := range v.transcript.sentLocked(wait) {
+		if c.failed {
+			counts[c.result()]++
+		}
+	}
+	if len(counts) == 0 {
+		return ""
+	}
+
+	common := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
+	return fmt.Sprintf(" The nodes answered %s with the error %q.", words.Plural(counts[common], "command"), strings.TrimSuffix(common, "."))
+}
+
+// blockedHolder returns a sentence about an Extend or Release that took a large part of wait, or "".
+func (v *violation) blockedHolder(wait history.Span) string {
+	for _, e := range v.Events {
+		overlap := min(e.At, wait.To) - max(e.Called, wait.From)
+		if callNames[e.Kind] != "" && overlap > wait.Length()/4 {
+			return fmt.Sprintf(" %s was blocked in %s for %s.", history.Owner(e.Client), callNames[e.Kind], words.Length(e.At-e.Called))
+		}
+	}
+	return ""
+}

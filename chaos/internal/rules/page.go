@@ -1,0 +1,50 @@
+package rules
+
+import (
+	"bytes"
+	_ "embed"
+	"html/template"
+	"os"
+	"path/filepath"
+
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+//go:embed page.html.tmpl
+var pageTemplate string
+
+// A Page is the report of the conformance scenarios. Each run has its own report, in a subfolder
+// that is named after its scenario.
+type Page struct {
+	Lock   string
+	Exit   int
+	Reason string
+	Rows   []Row
+	Runs   []Link
+}
+
+// A Link describes a run on a [Page].
+type Link struct {
+	Scenario    string
+	Description string
+	Exit        int
+	Reason      string
+}
+
+// Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.
+func (p *Page) Write(folder string) error {
+	t := template.Must(template.New("").Funcs(template.FuncMap{
+		"clean": words.Clean, "word": verdict.Word, "maker": func() string { return report.Maker },
+	}).Parse(pageTemplate))
+	var text bytes.Buffer
+	if err := t.Execute(&text, p); err != nil {
+		return err
+	}
+
+	if err := report.WriteIndex(folder, p.Exit, p.Reason, nil); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(folder, report.IndexFile), text.Bytes(), 0o666)
+}

@@ -1,0 +1,150 @@
+package rules
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
+)
+
+// A Run is the result of one conformance scenario.
+type Run struct {
+	Scenario string
+	Skipped  string // why the scenario did not run; if set, the remaining fields are zero
+
+	Checks  []check.Outcome
+	History *history.History
+}
+
+// A Row is the result for one rule.
+type Row struct {
+	Rule      Rule
+	Status    check.Status // Skipped if the rule was not tested
+	Detail    string
+	Scenarios []string // the runs that show the result
+}
+
+// Result returns the word that reports show for the row's status.
+func (r Row) Result() string {
+	switch r.Status {
+	case check.Passed:
+		return "PASS"
+	case check.Failed:
+		return "FAIL"
+	case check.Inconclusive:
+		return "INCONCLUSIVE"
+	default:
+		return "NOT TESTED"
+	}
+}
+
+// Judge returns a row for each rule.
+func Judge(runs []Run) (rows []Row) {
+	for _, t := range tests {
+		rows = append(rows, t.judge(runs))
+	}
+	return rows
+}
+
+// judge returns the first of these results: evidence from any run, the worst result of the test's own
+// scenarios, or a pass.
+func (t test) judge(runs []Run) Row {
+	var own []Run
+	for _, name := range t.scenarios {
+		run := Run{Scenario: name, Skipped: name + " did not run"}
+		if i := slices.IndexFunc(runs, func(r Run) bool { return r.Scenario == name }); i >= 0 {
+			run = runs[i]
+		}
+		own = append(own, run)
+	}
+
+	for _, run := range slices.Concat(own, runs) {
+		if o := run.outcome(t.rule.checkName()); o.Status == check.Failed {
+			return Row{Rule: t.rule, Status: check.Failed, Detail: o.Detail, Scenarios: []string{run.Scenario}}
+		}
+	}
+
+	var results []Row
+	for _, run := range own {
+		results = append(results, t.judgeRun(run, runs))
+	}
+	for _, status := range []check.Status{check.Failed, check.Inconclusive, check.Skipped} {
+		if i := slices.IndexFunc(results, func(r Row) bool { return r.Status == status }); i >= 0 {
+			return results[i]
+		}
+	}
+	return Row{Rule: t.rule, Status: check.Passed, Detail: t.passed, Scenarios: t.scenarios}
+}
+
+// judgeRun returns the result of one of the test's scenarios, given that no run has evidence against
+// the rule.
+func (t test) judgeRun(run Run, all []Run) Row {
+	row := func(status check.Status, detail string) Row {
+		return Row{Rule: t.rule, Status: status, Detail: detail, Scenarios: []string{run.Scenario}}
+	}
+	if run.Skipped != "" {
+		return Row{Rule: t.rule, Status: check.Skipped, Detail: run.Skipped}
+	}
+
+	const unattributed = ", but the run does not show that this rule is the cause"
+	h, own, activity := run.History, run.outcome(t.check), run.outcome("activity")
+	switch {
+	case run.overlapsDuringFaults(): // a lock that is not exclusive passes the other checks too easily
+		return row(check.Inconclusive, "two clients held the lock"+unattributed)
+	case own.Status == check.Failed && t.rivalsPass(all):
+		return row(check.Failed, own.Detail)
+	case own.Status == check.Failed:
+		return row(check.Inconclusive, "the check "+words.Quoted(t.check)+" failed"+unattributed)
+	case own.Status == check.Inconclusive:
+		return row(check.Inconclusive, own.Detail)
+	case t.needsAllNodes && len(h.UnusedNodes) > 0:
+		return row(check.Skipped, fmt.Sprintf("the lock used only %d of %d nodes", h.Nodes-len(h.UnusedNodes), h.Nodes))
+	case own.Status == check.Skipped:
+		return row(check.Skipped, own.Detail)
+	case activity.Status != check.Passed:
+		return row(check.Inconclusive, activity.Detail)
+	}
+	return row(check.Passed, t.passed)
+}
+
+// rivalsPass reports whether every other explanation for a failure of the test's check was ruled out.
+func (t test) rivalsPass(runs []Run) bool {
+	for _, other := range tests {
+		if slices.Contains(t.rivals, other.rule) && other.judge(runs).Status != check.Passed {
+			return false
+		}
+	}
+	return len(t.rivals) > 0
+}
+
+// outcome returns the result of a check, or the zero Outcome if the run has no such check.
+func (r *Run) outcome(name string) check.Outcome {
+	if i := slices.IndexFunc(r.Checks, func(o check.Outcome) bool { return o.Name == name }); i >= 0 {
+		return r.Checks[i]
+	}
+	return check.Outcome{}
+}
+
+// overlapsDuringFaults reports whether two holds overlapped before the scenario's end. Later overlaps
+// belong to the expiry check, which is the same in every scenario.
+func (r *Run) overlapsDuringFaults() bool {
+	end := r.History.Intervals().Healed
+	return slices.ContainsFunc(check.Overlaps(r.History).List, func(f check.Finding) bool { return f.From < end })
+}
+
+// WriteText writes the rows as a table for a terminal.
+func WriteText(w io.Writer, rows []Row) error {
+	t := table.New("rule", "result", "detail")
+	for _, r := range rows {
+		detail := r.Detail
+		if r.Status != check.Passed && len(r.Scenarios) > 0 {
+			detail = "in " + words.Listed(r.Scenarios) + ": " + detail
+		}
+		t.Add(string(r.Rule), r.Result(), detail)
+	}
+	return t.WriteText(w)
+}
