@@ -3,8 +3,8 @@
 //	go run ./chaos                                  the default run, in about a minute
 //	go run ./chaos -scenario FILE                   your own fault schedule
 //	go run ./chaos -scenario FILE -command CMD      the same, for a lock wrapper in any language
-//	go run ./chaos -scenario all -junit FILE        the shipped scenarios that keep the assumptions
-//	go run ./chaos -list                            faults, scenarios and plans
+//	go run ./chaos -scenario conformance            a result for each rule of Redlock
+//	go run ./chaos -list                            scenarios, faults and plans
 //	go run ./chaos -matrix                          each assumption, kept and broken
 //	go run ./chaos -backend sim -schedules 100000   many short runs in simulated time
 //	go run ./chaos -backend wire -schedules 500     the same with the real transport

@@ -82,7 +82,9 @@ func parse(args []string, c console) (*flags, error) {
 	set.Var(duration.Flag(&f.round), "round", "`length` of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	set.Uint64Var(&f.seed, "seed", 1, "random seed")
 	set.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
-	set.StringVar(&f.scenario, "scenario", "", "run this comma-separated `list` of YAML files and shipped scenarios; see -list;\n\"all\" stands for the shipped scenarios that keep the assumptions and have no \"require\"")
+	set.StringVar(&f.scenario, "scenario", "", "run this comma-separated `list` of YAML files and shipped scenarios; see -list;\n"+
+		"\"conformance\" checks the rules of Redlock, and gives a result for each rule;\n"+
+		"\"all\" stands for five scenarios that any safe lock passes, even on one node")
 	set.Var(duration.Flag(&f.ttl), "ttl", "with -scenario: the lock's `TTL`; a shipped scenario's times change in proportion\n(default: the scenario's; a shipped scenario is scaled to fit a slow lock)")
 	set.BoolVar(&f.check, "check", false, "with -scenario: check the scenario and print it with its defaults, without running it")
 	set.BoolVar(&f.skipExpiry, "skip-expiry", false, "with -scenario: skip the expiry check, for a lock that has no TTL")
@@ -93,7 +95,7 @@ func parse(args []string, c console) (*flags, error) {
 		"times, with consecutive seeds starting at -seed, and list up to ten\n"+
 		"seeds that did not pass; with -matrix, the seeds per plan")
 	set.BoolVar(&f.matrix, "matrix", false, "run plans that keep and break each assumption, on -backend sim by default")
-	set.BoolVar(&f.list, "list", false, "list the faults, the backends that support them, the scenarios and the plans")
+	set.BoolVar(&f.list, "list", false, "list the scenarios, the faults with the backends that support them, and the plans")
 	set.StringVar(&f.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON;\n"+
 		"-seed overrides the recorded seed; a hand-written plan is limited to\n"+
 		"1 MiB and about 200,000 requests, and gives each duration as a string\n"+

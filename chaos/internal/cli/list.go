@@ -68,14 +68,14 @@ func (m listMode) printPlans() error {
 }
 
 func (m listMode) printScenarios() error {
-	m.say("Scenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption and have no requirement:")
-	list := table.New("NAME", "BREAKS", "REQUIRES", "DESCRIPTION")
+	m.say("Scenarios for -scenario, which can test any lock. The name of a set stands for its scenarios:")
+	list := table.New("NAME", "SETS", "BREAKS", "REQUIRES", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, p, err := loadShipped(name)
 		if err != nil {
 			return err
 		}
-		list.Add(name, cmp.Or(strings.TrimPrefix(p.Breaks, "assumption "), "-"), cmp.Or(scenario.Require, "-"), scenario.Description)
+		list.Add(name, cmp.Or(strings.Join(setsWith(name), " "), "-"), cmp.Or(strings.TrimPrefix(p.Breaks, "assumption "), "-"), cmp.Or(scenario.Require, "-"), scenario.Description)
 	}
 	return list.WriteText(m.out)
 }

@@ -12,13 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/scenarios"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -30,8 +26,8 @@ type scenarioMode struct {
 
 	// Set by load.
 	runs    []scenarioRun
-	skipped []testCase // shipped scenarios in "all" that the backend cannot run
-	isList  bool       // each scenario has a subfolder, even with -out
+	skipped []testCase // scenarios of a set that the backend cannot run
+	sets    []string   // the names of the sets in -scenario
 }
 
 // A scenarioRun is a scenario that has been checked, with the flags applied.
@@ -41,6 +37,8 @@ type scenarioRun struct {
 	scenario harness.Scenario
 	resolved harness.Scenario // the scenario with its defaults filled in
 	plan     *plan.Plan
+
+	result *harness.Result // nil until the scenario has run
 }
 
 func newScenarioMode(f *flags) (mode, error) {
@@ -75,36 +73,19 @@ func (m *scenarioMode) load() error {
 	}
 	var errs []error
 	for _, item := range split(m.scenario) {
-		if item = strings.TrimSpace(item); strings.EqualFold(item, "all") && !isFile(item) {
-			errs, m.isList = append(errs, m.addShipped()), true
+		item = strings.TrimSpace(item)
+		if set := strings.ToLower(item); scenarioSets[set] != nil && !isFile(item) {
+			errs = append(errs, m.addSet(set))
 		} else {
 			errs = append(errs, m.add(item))
 		}
 	}
-	m.isList = m.isList || len(m.runs) > 1
 	return errors.Join(errs...)
 }
 
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.IsDir()
-}
-
-// addShipped adds the shipped scenarios that keep the assumptions, except those that test
-// liveness, which a safe lock may fail.
-func (m *scenarioMode) addShipped() error {
-	for _, name := range scenarios.Names() {
-		s, p, err := loadShipped(name)
-		if err == nil && p.Breaks == "" && s.Require == "" {
-			err = m.add(name)
-		}
-		if errors.Is(err, cluster.ErrCannot) {
-			m.skipped = append(m.skipped, testCase{name: name, skipped: err.Error()})
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func loadShipped(name string) (harness.Scenario, *plan.Plan, error) {
@@ -121,7 +102,8 @@ func (m *scenarioMode) add(file string) error {
 	if err != nil {
 		return err
 	}
-	if m.given["ttl"] {
+	// A shipped scenario has its own TTL only if a shorter TTL would not leave enough time to recover.
+	if m.given["ttl"] && (isFile(file) || m.ttl > s.TTL) {
 		s = s.WithTTL(m.ttl)
 	}
 	if m.given["nodes"] {
@@ -156,10 +138,11 @@ func (m *scenarioMode) run(ctx context.Context) (outcome, error) {
 	switch {
 	case m.check:
 		return outcome{status: exitPass}, m.print()
-	case m.isList:
+	case len(m.sets) > 0 || len(m.runs) > 1:
 		return m.runList(ctx)
 	}
-	return m.runOne(ctx, &m.runs[0], m.reportPath(m.runs[0].name))
+	m.introduce(&m.runs[0])
+	return m.runOne(ctx, &m.runs[0], m.reportPath(m.runs[0].name), m.out)
 }
 
 // print prints each scenario as a YAML document, followed by its schedule as comments.
@@ -194,18 +177,24 @@ func describeStep(s *plan.Step) string {
 	return strings.Join(parts, ", ")
 }
 
-// runOne runs a scenario and prints its result. The outcome has one test case, even with an error.
-func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string) (outcome, error) {
+// introduce says which scenario is about to run.
+func (m *scenarioMode) introduce(r *scenarioRun) {
+	m.say("Testing %s under scenario %s on backend %s. %s", m.config.Name, words.Clean(r.resolved.Name), m.config.Backend, words.Clean(r.resolved.Description))
+	if m.given["ttl"] && r.scenario.Scale {
+		m.say("The scenario's times were scaled to the TTL of %v, so its faults take %v.", r.resolved.TTL, r.resolved.Duration)
+	}
+}
+
+// runOne runs a scenario and writes its tables to w. The outcome has one test case, even with an error.
+func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string, w io.Writer) (outcome, error) {
 	config, start := m.config, time.Now()
 	config.Scenario, config.Report = r.scenario, folder
-	m.say("Testing %s under scenario %s on backend %s. %s", config.Name, words.Clean(r.resolved.Name), config.Backend, words.Clean(r.resolved.Description))
-	if m.given["ttl"] && r.scenario.Scale {
-		m.say("The scenario's times were scaled to the TTL of %v, so its faults take %v.", m.ttl, r.resolved.Duration)
-	}
 	result, err := harness.Run(ctx, config)
 	if err != nil {
 		return outcome{cases: []testCase{{name: r.name, status: exitCannotRun, reason: err.Error()}}}, err
 	}
+	r.result = result
+
 	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: folder}
 	if result.Verdict == harness.Inconclusive {
 		o.reason, _, _ = strings.Cut(o.reason, "; ")
@@ -215,8 +204,8 @@ func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string
 		o.advice = m.ttlAdvice(r, result)
 	}
 	var text strings.Builder
-	fmt.Fprintln(m.out)
-	err = result.Summary.WriteText(io.MultiWriter(m.out, &text))
+	fmt.Fprintln(w)
+	err = result.Summary.WriteText(io.MultiWriter(w, &text))
 	o.cases = []testCase{{name: r.name, status: o.status, reason: result.Reason, output: text.String() + "Report: " + folder, took: time.Since(start)}}
 	return o, err
 }
@@ -231,44 +220,4 @@ func (m *scenarioMode) ttlAdvice(r *scenarioRun, result *harness.Result) string 
 		advice += fmt.Sprintf(" -duration %v", ran.WithTTL(result.NeededTTL).Duration)
 	}
 	return advice
-}
-
-// runList runs the scenarios in order, and writes an index page for all of them. It stops at the
-// first scenario that cannot run.
-func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
-	// This page replaces that of an earlier run, and remains if the run is interrupted.
-	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
-		return outcome{}, err
-	}
-	for _, c := range m.skipped {
-		m.say("Skipping %s", c.skipped)
-	}
-	var (
-		worst    outcome
-		sections []report.Section
-		lines    []string
-		names    = map[int][]string{} // scenario names, by exit status
-		cases    = m.skipped
-	)
-	for i := range m.runs {
-		r := &m.runs[i]
-		o, err := m.runOne(ctx, r, filepath.Join(m.folder, r.name))
-		if cases = append(cases, o.cases...); err != nil {
-			return outcome{report: m.folder, cases: cases}, err
-		}
-		fmt.Fprintln(m.out)
-		worst, names[o.status] = worst.worse(o), append(names[o.status], r.name)
-		sections = append(sections, report.Section{Title: r.name, Folder: r.name})
-		lines = append(lines, o.cases[0].String())
-	}
-	m.printDetails(lines)
-	worst.report, worst.cases = m.folder, cases
-	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(len(m.runs), "scenario"))
-	if len(m.skipped) > 0 {
-		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
-	}
-	if worst.status != exitPass {
-		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
-	}
-	return worst, report.WriteIndex(m.folder, worst.status, worst.explanation(), sections)
 }

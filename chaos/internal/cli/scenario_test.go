@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -118,6 +117,7 @@ func TestSoakRedlockRunPassesTheSafeScenariosOnRealServers(t *testing.T) {
 	status, out := command(t, "-backend", "process", "-scenario", "all,minority-down,short-resets", "-command", buildCLI(t)+" run -fencing job-1", "-out", t.TempDir())
 	requirePass(t, status, out)
 	require.Contains(t, out, "PASS: 7 of 7 scenarios passed")
+	require.Contains(t, out, "run -scenario conformance")
 }
 
 func TestSoakAWrapperThatTakesNoLockFails(t *testing.T) {
@@ -160,17 +160,11 @@ func TestTheTTLFlagKeepsTheTimesOfAUsersScenario(t *testing.T) {
 }
 
 func TestAllStandsForTheScenariosThatKeepTheAssumptionsAndFitTheBackend(t *testing.T) {
-	names := func(args ...string) (all []string) {
-		status, out := chaos(t, append(args, "-scenario", "all,partition", "-check")...)
-		require.Equal(t, exitPass, status, out)
-		for _, match := range regexp.MustCompile(`(?m)^name: (.*)`).FindAllStringSubmatch(out, -1) {
-			all = append(all, match[1])
-		}
-		return all
+	names := func(args ...string) []string {
+		return checkedValues(t, "name", append(args, "-scenario", "all,partition")...)
 	}
 	require.Equal(t, []string{"crashed-holder", "extend-errors", "minority-killed", "partition", "rolling-restart"}, names())
-	urls := fmt.Sprintf("redis://%s,redis://%s,redis://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
-	require.Equal(t, []string{"crashed-holder", "extend-errors", "partition"}, names("-backend", "urls", "-urls", urls))
+	require.Equal(t, []string{"crashed-holder", "extend-errors", "partition"}, names("-backend", "urls", "-urls", forbiddenURLs(t, 3)))
 }
 
 func readJUnit(t *testing.T, path string) junitSuite {

@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// runBriefly runs the scenario with the given index, and prints its progress, its verdict and the
+// explanation of a failure.
+func (m *scenarioMode) runBriefly(ctx context.Context, i int, folder string) (outcome, error) {
+	if i == 0 {
+		m.say("Checking %s against the rules of Redlock, on backend %s.\n", m.config.Name, m.config.Backend)
+	}
+
+	r := &m.runs[i]
+	expected := r.resolved.Duration + r.resolved.TTL*5/4 // the expiry check extends a lock once
+	fmt.Fprintln(m.out, words.Paragraph("", fmt.Sprintf("[%d/%d] %s, about %s. %s",
+		i+1, len(m.runs), r.name, words.Length(expected.Round(time.Second)), words.Clean(r.resolved.Description))))
+	o, err := m.runOne(ctx, r, folder, io.Discard)
+	if err != nil {
+		return o, err
+	}
+
+	details := []string{o.cases[0].String()}
+	if e := r.result.Summary.Explanation; e != nil {
+		details = append(details, words.Clean(e.Text))
+	}
+	m.printDetails(details)
+	return o, nil
+}
+
+// reportRules prints the result for each rule of Redlock, and writes the page. It returns the outcome
+// of all scenarios with the rules added.
+func (m *scenarioMode) reportRules(o outcome) (outcome, error) {
+	page := rules.Page{Lock: m.config.Name, Exit: o.status}
+	var runs []rules.Run
+	for _, c := range m.skipped {
+		runs = append(runs, rules.Run{Scenario: c.name, Skipped: c.skipped})
+	}
+	for _, r := range m.runs {
+		if r.result == nil {
+			continue
+		}
+		runs = append(runs, rules.Run{Scenario: r.name, Checks: r.result.Checks, History: r.result.History})
+		page.Runs = append(page.Runs, rules.Link{
+			Scenario: r.name, Description: r.resolved.Description, Exit: r.result.Summary.Exit, Reason: r.result.Reason,
+		})
+	}
+
+	page.Rows = rules.Judge(runs)
+	for _, row := range page.Rows {
+		o.cases = append(o.cases, ruleCase(row))
+	}
+	o.reason = summarizeRules(page.Rows, o)
+	page.Reason = o.explanation()
+	if err := rules.WriteText(m.out, page.Rows); err != nil {
+		return o, err
+	}
+	return o, page.Write(m.folder)
+}
+
+// summarizeRules returns the reason for the verdict of a conformance run whose scenarios had outcome o.
+func summarizeRules(rows []rules.Row, o outcome) string {
+	names := map[check.Status][]string{}
+	for _, row := range rows {
+		names[row.Status] = append(names[row.Status], `"`+string(row.Rule)+`"`)
+	}
+
+	switch broken := names[check.Failed]; {
+	case len(broken) == 1:
+		return "the lock breaks the rule " + broken[0]
+	case len(broken) > 1:
+		return fmt.Sprintf("the lock breaks %d rules: %s", len(broken), words.Listed(broken))
+	case o.status != exitPass:
+		return o.reason
+	}
+
+	parts := []string{fmt.Sprintf("%d of %d rules passed", len(names[check.Passed]), len(rows))}
+	if untested := slices.Concat(names[check.Skipped], names[check.Inconclusive]); len(untested) > 0 {
+		parts = append(parts, fmt.Sprintf("%d not tested", len(untested)))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// ruleCase returns the result for a rule as a JUnit test case.
+func ruleCase(row rules.Row) testCase {
+	c := testCase{name: "rule: " + string(row.Rule), reason: row.Detail}
+	switch row.Status {
+	case check.Passed:
+		c.status = exitPass
+	case check.Failed:
+		c.status = exitFail
+	case check.Inconclusive:
+		c.status = exitInconclusive
+	case check.Skipped:
+		c.skipped = row.Detail
+	}
+	return c
+}

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/scenarios"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// The names that stand for several shipped scenarios in -scenario.
+const (
+	setAll         = "all"
+	setConformance = "conformance"
+)
+
+var scenarioSets = map[string][]string{
+	// Users run this set in CI, so it must not grow.
+	setAll:         {"crashed-holder", "extend-errors", "minority-killed", "partition", "rolling-restart"},
+	setConformance: scenarios.Conformance(),
+}
+
+// setsWith returns the names of the sets that have the scenario.
+func setsWith(scenario string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(scenarioSets)), func(set string) bool {
+		return !slices.Contains(scenarioSets[set], scenario)
+	})
+}
+
+// addSet adds the scenarios of a set, and skips those that the backend cannot run.
+func (m *scenarioMode) addSet(set string) error {
+	if fixed := m.givenAmong("nodes", "clients", "duration"); set == setConformance && len(fixed) > 0 {
+		return fmt.Errorf("-%s does not apply to conformance, because each of its scenarios needs its own nodes, clients and duration", fixed[0])
+	}
+
+	m.sets = append(m.sets, set)
+	for _, name := range scenarioSets[set] {
+		// The table of the rules says what was not tested, so it can do without some scenarios.
+		switch err := m.add(name); {
+		case errors.Is(err, cluster.ErrCannot), err != nil && set == setConformance && m.lacksServers(name):
+			m.skipped = append(m.skipped, testCase{name: name, skipped: err.Error()})
+		case err != nil:
+			return err
+		}
+	}
+
+	if len(m.runs) == 0 {
+		return fmt.Errorf("no scenario of %s can run: %s", set, m.skipped[0].skipped)
+	}
+	return nil
+}
+
+// lacksServers reports whether a shipped scenario has more nodes than the user has given URLs.
+func (m *scenarioMode) lacksServers(name string) bool {
+	s, _, err := loadShipped(name)
+	return err == nil && m.backend.name == "urls" && s.Nodes > len(m.backend.urls)
+}
+
+// isInSet reports whether a set in -scenario has the scenario.
+func (m *scenarioMode) isInSet(r *scenarioRun) bool {
+	return slices.ContainsFunc(m.sets, func(set string) bool { return slices.Contains(scenarioSets[set], r.file) })
+}
+
+// runList runs the scenarios in order, and writes an index page for all of them. It stops at the
+// first scenario that cannot run, unless the backend lacks a fault of a scenario in a set.
+func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
+	// This page replaces that of an earlier run, and remains if the run is interrupted.
+	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
+		return outcome{}, err
+	}
+	for _, c := range m.skipped {
+		m.say("Skipping %s", c.skipped)
+	}
+
+	var (
+		worst    outcome
+		sections []report.Section
+		lines    []string
+		names    = map[int][]string{} // scenario names, by exit status
+		cases    = slices.Clone(m.skipped)
+	)
+	for i := range m.runs {
+		r := &m.runs[i]
+		o, err := m.runListed(ctx, i)
+		if errors.Is(err, cluster.ErrCannot) && m.isInSet(r) { // such as a clock fault without a C compiler
+			skipped := testCase{name: r.name, skipped: "scenario " + r.name + ": " + err.Error()}
+			m.say("Skipping %s\n", skipped.skipped)
+			m.skipped, cases = append(m.skipped, skipped), append(cases, skipped)
+			continue
+		}
+		if cases = append(cases, o.cases...); err != nil {
+			return outcome{report: m.folder, cases: cases}, err
+		}
+
+		fmt.Fprintln(m.out)
+		worst, names[o.status] = worst.worse(o), append(names[o.status], r.name)
+		sections = append(sections, report.Section{Title: r.name, Folder: r.name})
+		lines = append(lines, o.cases[0].String())
+	}
+
+	worst.report, worst.cases = m.folder, cases
+	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(len(sections), "scenario"))
+	if len(m.skipped) > 0 {
+		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
+	}
+	if worst.status != exitPass {
+		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
+	}
+	if slices.Contains(m.sets, setConformance) {
+		return m.reportRules(worst)
+	}
+
+	m.printDetails(lines)
+	reason := worst.explanation()
+	if slices.Contains(m.sets, setAll) {
+		const pointer = "These scenarios test only some rules of Redlock. To check each rule, run -scenario conformance."
+		m.say("\n%s", pointer)
+		reason += ". " + pointer
+	}
+	return worst, report.WriteIndex(m.folder, worst.status, reason, sections)
+}
+
+// runListed runs the scenario with the given index. In a conformance run, it prints only the progress
+// and the verdict, because the table of the rules follows.
+func (m *scenarioMode) runListed(ctx context.Context, i int) (outcome, error) {
+	r := &m.runs[i]
+	folder := filepath.Join(m.folder, r.name)
+	if !slices.Contains(m.sets, setConformance) {
+		m.introduce(r)
+		return m.runOne(ctx, r, folder, m.out)
+	}
+	return m.runBriefly(ctx, i, folder)
+}
