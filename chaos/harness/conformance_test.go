@@ -1,0 +1,170 @@
+package harness_test
+
+import (
+	"flag"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/scenarios"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+// A wrongLock is a mistake, with the rule that it breaks and the scenario that exposes it.
+type wrongLock struct {
+	mistake  mistake
+	rule     rules.Rule
+	scenario string
+	evidence string // a pattern for the rule's row
+}
+
+var wrongLocks = []wrongLock{
+	{mistake: smallQuorum, rule: rules.Majority, scenario: "split-brain", evidence: `succeeded, although only 2 of 5 nodes agreed`},
+	{mistake: majorityOfAnswers, rule: rules.Majority, scenario: "split-brain", evidence: `only [12] of 5 nodes agreed .*did not reach`},
+	{mistake: largeQuorum, rule: rules.Minority, scenario: "two-down", evidence: `is a majority of 5, but its attempt failed`},
+	{mistake: sequential, rule: rules.Minority, scenario: "minority-down", evidence: `attempt went on for .* not wait for a faulty node`},
+	{mistake: noElapsedInAcquire, rule: rules.Validity, scenario: "slow-replies", evidence: `^After its Acquire.* rate of 1\.01\..* already elapsed.* after 0 of \d+ extensions`},
+	{mistake: noElapsedInExtend, rule: rules.Validity, scenario: "slow-replies", evidence: `^After its Extend.* rate of 1\.01\..* already elapsed.* after 0 of \d+ acquisitions`},
+	{mistake: noDrift, rule: rules.Validity, scenario: "slow-replies", evidence: `rate of 1\.01\..* too little for clock drift`},
+	{mistake: noRollback, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed.* no further command with that value to any node`},
+	{mistake: rollbackWhereAnswered, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed; the replies to that command were lost`},
+	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `did not hold the lock, deleted .* with DEL`},
+	{mistake: overwritingExtension, rule: rules.Ownership, scenario: "crashed-holder", evidence: `Extend succeeded after its lock had expired.* sent SET`},
+	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes 1-3, and has no TTL`},
+}
+
+func runOf(r *harness.Result) rules.Run {
+	return rules.Run{Scenario: r.History.Plan, Checks: r.Checks, History: r.History}
+}
+
+// brokenRules returns the rows of the rules that failed.
+func brokenRules(runs []rules.Run) []rules.Row {
+	return slices.DeleteFunc(rules.Judge(runs), func(r rules.Row) bool { return r.Status != check.Failed })
+}
+
+// assertBlamed checks that the runs fail the lock's rule and no other rule.
+func (w wrongLock) assertBlamed(t *testing.T, runs []rules.Run) {
+	t.Helper()
+	broken := brokenRules(runs)
+	if assert.Len(t, broken, 1, "%+v", rules.Judge(runs)) {
+		assert.Equal(t, w.rule, broken[0].Rule)
+		assert.Regexp(t, w.evidence, broken[0].Detail)
+	}
+}
+
+func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
+	for _, w := range wrongLocks {
+		t.Run(string(w.mistake), func(t *testing.T) {
+			lock := textbook{mistake: w.mistake, nodeTimeout: 50 * ms, simulated: true}
+			r := simulate(t, harness.Config{Scenario: shipped(t, w.scenario), Driver: lock.driver, Seed: 1})
+			assert.Equal(t, harness.Fail, r.Verdict, r.Reason)
+			assert.NotNil(t, r.Summary.Explanation)
+			w.assertBlamed(t, []rules.Run{runOf(r)})
+		})
+	}
+}
+
+func TestTheCorrectLockPassesEveryRule(t *testing.T) {
+	lock := textbook{mistake: noMistake, nodeTimeout: 500 * ms, simulated: true}
+	var runs []rules.Run
+	for _, name := range scenarios.Conformance() {
+		r := simulate(t, harness.Config{Scenario: shipped(t, name), Driver: lock.driver, Seed: 1})
+		assert.Equal(t, harness.Pass, r.Verdict, "%s: %s", name, r.Reason)
+		runs = append(runs, runOf(r))
+	}
+
+	rows := rules.Judge(runs)
+	require.Len(t, rows, 6)
+	for _, row := range rows {
+		assert.Equal(t, check.Passed, row.Status, "%+v", row)
+	}
+}
+
+var everyScenario = flag.Bool("conformance.all", false, "run each wrong lock in every conformance scenario, not only in the one that exposes it")
+
+// A trial is a lock's real-time runs with one seed.
+type trial struct {
+	lock    textbook
+	wrong   *wrongLock // nil for the correct lock
+	seed    uint64
+	results []*harness.Result
+}
+
+func (tr *trial) String() string {
+	return fmt.Sprintf("%s, timeout %v, seed %d", tr.lock.mistake, tr.lock.nodeTimeout, tr.seed)
+}
+
+func (tr *trial) scenarios() []string {
+	if tr.wrong == nil || *everyScenario {
+		return scenarios.Conformance()
+	}
+	return []string{tr.wrong.scenario}
+}
+
+func TestSoakWrongLocksFailTheirRulesAndTheCorrectLockPasses(t *testing.T) {
+	soak.Only(t)
+	var trials []*trial
+	for seed := uint64(1); seed <= 3; seed++ {
+		for _, timeout := range []time.Duration{50 * ms, 500 * ms} {
+			trials = append(trials, &trial{lock: textbook{mistake: noMistake, nodeTimeout: timeout}, seed: seed})
+			for _, w := range wrongLocks {
+				trials = append(trials, &trial{lock: textbook{mistake: w.mistake, nodeTimeout: timeout}, wrong: &w, seed: seed})
+			}
+		}
+	}
+
+	// A run mostly waits, so several can share a small machine.
+	const concurrentRuns = 6
+	var g errgroup.Group
+	g.SetLimit(concurrentRuns)
+	for _, tr := range trials {
+		tr.results = make([]*harness.Result, len(tr.scenarios()))
+		for i, name := range tr.scenarios() {
+			config := harness.Config{Scenario: shipped(t, name), Driver: tr.lock.driver, Seed: tr.seed}
+			config.Report = filepath.Join(t.ArtifactDir(), tr.String(), name)
+			g.Go(func() (err error) {
+				tr.results[i], err = harness.Run(t.Context(), config)
+				return err
+			})
+		}
+	}
+	require.NoError(t, g.Wait())
+
+	for _, tr := range trials {
+		t.Run(tr.String(), tr.check)
+	}
+}
+
+func (tr *trial) check(t *testing.T) {
+	var runs []rules.Run
+	for _, r := range tr.results {
+		runs = append(runs, runOf(r))
+		if tr.wrong != nil && r.History.Plan != tr.wrong.scenario {
+			continue
+		}
+
+		switch {
+		case r.Verdict == harness.Inconclusive && strings.HasPrefix(r.Reason, "the machine stalled"):
+			soak.Inconclusive(t, r.Reason)
+			t.SkipNow()
+		case tr.wrong == nil:
+			assert.Equal(t, harness.Pass, r.Verdict, "%s: %s", r.History.Plan, r.Reason)
+		default:
+			assert.Equal(t, harness.Fail, r.Verdict, "%s: %s", r.History.Plan, r.Reason)
+		}
+	}
+
+	if tr.wrong != nil {
+		tr.wrong.assertBlamed(t, runs)
+	}
+}
