@@ -1,7 +1,6 @@
 package harness_test
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -90,8 +89,6 @@ func TestTheCorrectLockPassesEveryRule(t *testing.T) {
 	}
 }
 
-var everyScenario = flag.Bool("conformance.all", false, "run each wrong lock in every conformance scenario, not only in the one that exposes it")
-
 // A trial is a lock's real-time runs with one seed.
 type trial struct {
 	lock    textbook
@@ -105,7 +102,7 @@ func (tr *trial) String() string {
 }
 
 func (tr *trial) scenarios() []string {
-	if tr.wrong == nil || *everyScenario {
+	if tr.wrong == nil {
 		return scenarios.Conformance()
 	}
 	return []string{tr.wrong.scenario}
@@ -149,10 +146,6 @@ func (tr *trial) check(t *testing.T) {
 	var runs []rules.Run
 	for _, r := range tr.results {
 		runs = append(runs, runOf(r))
-		if tr.wrong != nil && r.History.Plan != tr.wrong.scenario {
-			continue
-		}
-
 		switch {
 		case r.Verdict == harness.Inconclusive && strings.HasPrefix(r.Reason, "the machine stalled"):
 			soak.Inconclusive(t, r.Reason)

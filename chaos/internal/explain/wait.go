@@ -130,30 +130,38 @@ func (v *violation) dependence(w Wait, calls []history.Call) string {
 			nodeList(used), v.Nodes)
 	}
 
-	advice := v.timeoutAdvice()
 	for _, call := range calls {
-		if call.From < w.From || call.Outcome == history.Crashed {
-			continue
+		if text := v.dependentAttempt(call, w, healthy); text != "" {
+			return text
 		}
-		client, took := history.Owner(call.Client), words.Length(call.Length())
-		isSlow := call.Try && call.Length() >= v.MaxTTL
-		span := history.Span{From: call.From, To: min(call.To, v.To)}
+	}
+	return ""
+}
 
-		// A quorum that was complete a TTL before the limit should have ended the wait.
-		granting := v.transcript.grantingLocked(call.Client, history.Span{From: span.From, To: min(span.To, v.To-v.MaxTTL)})
-		asked := v.transcript.askedLocked(call.Client, span)
-		skipped := slices.DeleteFunc(slices.Clone(healthy), func(node int) bool { return slices.Contains(asked, node) })
-		switch {
-		case len(granting) >= v.Quorum && isSlow:
-			return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt went on for %s.%s",
-				client, nodeList(granting), v.Nodes, took, advice)
-		case len(granting) >= v.Quorum && call.Try:
-			return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt failed after %s.",
-				client, nodeList(granting), v.Nodes, took)
-		case len(asked) < v.Quorum && len(skipped) > 0 && isSlow && span.Length() >= v.MaxTTL:
-			return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault.%s",
-				client, words.Length(span.Length()), nodeList(skipped), advice)
-		}
+// dependentAttempt returns sentences if a single attempt did not succeed although it had a majority, or
+// did not ask the healthy nodes. Otherwise it returns "".
+func (v *violation) dependentAttempt(call history.Call, w Wait, healthy []int) string {
+	if !call.Try || call.Outcome == history.Crashed {
+		return ""
+	}
+
+	// The last TTL of the wait is left out, because a quorum in that time may have ended the wait.
+	span := history.Span{From: call.From, To: min(call.To, w.To-v.MaxTTL)}
+	granting := v.transcript.grantingLocked(call.Client, span)
+	asked := v.transcript.askedLocked(call.Client, span)
+	skipped := slices.DeleteFunc(slices.Clone(healthy), func(node int) bool { return slices.Contains(asked, node) })
+
+	client, took := history.Owner(call.Client), words.Length(call.Length())
+	switch isSlow := span.Length() >= v.MaxTTL; {
+	case len(granting) >= v.Quorum && isSlow:
+		return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt went on for %s.%s",
+			client, nodeList(granting), v.Nodes, took, v.timeoutAdvice())
+	case len(granting) >= v.Quorum && call.Outcome == history.Refused:
+		return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt failed after %s.",
+			client, nodeList(granting), v.Nodes, took)
+	case len(asked) < v.Quorum && isSlow:
+		return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault.%s",
+			client, words.Length(span.Length()), nodeList(skipped), v.timeoutAdvice())
 	}
 	return ""
 }
