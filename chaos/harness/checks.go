@@ -180,7 +180,7 @@ func (c *checker) expiry(work workload.Result) check.Outcome {
 
 // blocked returns the outcome of a check that failed because of a wait, and keeps its explanation.
 func (c *checker) blocked(failure check.Outcome, wait explain.Wait, b explain.Blockage) check.Outcome {
-	o := c.unlessExcused(failure, c.stallBehindWait(wait.Span, b.Leftover))
+	o := c.unlessExcused(failure, c.stallBehindWait(wait.Span, b.MissedDelete))
 	if o.Status == check.Failed {
 		c.mark(wait.Span, o.Detail, b.Explanation)
 		c.breaches = append(c.breaches, b.Breach)

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	minStall = 50 * time.Millisecond  // a shorter stall of the machine excuses nothing
+	minStall = 50 * time.Millisecond  // the shortest stall of the machine that can explain a missed limit
 	maxStall = 500 * time.Millisecond // a stall this long prevents a pass
 )
 
@@ -17,7 +17,7 @@ const (
 // least.
 func (c *checker) stallDuring(s history.Span, least time.Duration) (longest time.Duration) {
 	for _, stall := range c.stalls {
-		if stall.Meets(s) && stall.Length() >= max(least, minStall) {
+		if stall.Meets(s) && stall.Length() >= least {
 			longest = max(longest, stall.Length())
 		}
 	}
@@ -26,15 +26,16 @@ func (c *checker) stallDuring(s history.Span, least time.Duration) (longest time
 
 // stallBehindWait returns a stall that can explain why nobody got the lock during wait, or zero.
 //
-// A short stall fails one attempt, whose keys expire after a TTL. The limits of a wait allow for that,
-// so only a stall that takes a large part of the TTL or the recovery time counts. If the TTL exceeds
-// the recovery time, the limits do not allow for it, and any stall counts that hit the rollback or the
-// release of the leftover keys.
-func (c *checker) stallBehindWait(wait, leftover history.Span) time.Duration {
+// A short stall makes one request time out, and the keys of that attempt expire after a TTL. The limits
+// of a wait allow for that, so only a stall that takes a large part of the TTL or the recovery time
+// counts. They do not allow for it if the TTL exceeds the recovery time. A delete that timed out then
+// explains the whole wait, and any earlier stall shows that the machine was too busy for a node timeout.
+func (c *checker) stallBehindWait(wait history.Span, missedDelete bool) time.Duration {
 	ttl, recovery := c.scenario.TTL, c.scenario.Recovery
-	stall := c.stallDuring(history.Span{From: wait.From - ttl, To: wait.To}, min(ttl, recovery)/4)
-	if ttl > recovery && leftover != (history.Span{}) {
-		stall = max(stall, c.stallDuring(leftover, 0))
+	span, least := history.Span{From: wait.From - ttl, To: wait.To}, max(min(ttl, recovery)/4, minStall)
+	stall := c.stallDuring(span, least)
+	if missedDelete && ttl > recovery {
+		stall = max(stall, c.stallDuring(history.Span{From: span.From, To: wait.From}, 0))
 	}
 	return stall
 }
@@ -43,7 +44,7 @@ func (c *checker) stallBehindWait(wait, leftover history.Span) time.Duration {
 // less than half of the TTL to extend its lock, and the faults take a part of that time.
 func (c *checker) stallBehindLoss(lost time.Duration) time.Duration {
 	ttl := c.scenario.TTL
-	return c.stallDuring(history.Span{From: lost - ttl, To: lost + ttl}, ttl/10)
+	return c.stallDuring(history.Span{From: lost - ttl, To: lost + ttl}, max(ttl/10, minStall))
 }
 
 // unlessExcused makes a failure inconclusive if the given stall, which can explain it, is not zero. It

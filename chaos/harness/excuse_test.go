@@ -75,21 +75,22 @@ func TestAStallOrASlowLockExcusesOnlyWhatItCanExplain(t *testing.T) {
 	}
 }
 
-func TestAShortStallExcusesALeftoverKeyOnlyIfItHitTheRollbackAndTheKeyOutlastsTheLimit(t *testing.T) {
-	const ms = time.Millisecond
-	wait, rollback := history.Span{From: 7 * time.Second, To: 13 * time.Second}, history.Span{From: 1000 * ms, To: 1100 * ms}
+func TestAShortStallExcusesOnlyAMissedDeleteWhoseKeyOutlastsTheLimit(t *testing.T) {
+	const short = 25 * time.Millisecond
+	wait := history.Span{From: 7 * time.Second, To: 13 * time.Second}
 	for _, test := range []struct {
-		name  string
-		ttl   time.Duration
-		stall history.Span
-		want  time.Duration
+		name         string
+		ttl, stallAt time.Duration
+		missedDelete bool
+		want         time.Duration
 	}{
-		{name: "during the rollback", ttl: 16 * time.Second, stall: stallAt(1050*ms, 61*ms), want: 61 * ms},
-		{name: "at another time", ttl: 16 * time.Second, stall: stallAt(8*time.Second, 61*ms)},
-		{name: "a key that expires in time", ttl: 2 * time.Second, stall: stallAt(1050*ms, 61*ms)},
+		{name: "a missed delete", ttl: 16 * time.Second, stallAt: time.Second, missedDelete: true, want: short},
+		{name: "a lock that never deletes", ttl: 16 * time.Second, stallAt: time.Second},
+		{name: "a stall after the keys were left", ttl: 16 * time.Second, stallAt: 8 * time.Second, missedDelete: true},
+		{name: "a key that expires in time", ttl: 2 * time.Second, stallAt: 6 * time.Second, missedDelete: true},
 	} {
-		c := &checker{scenario: &Scenario{TTL: test.ttl, Recovery: wait.Length()}, stalls: []history.Span{test.stall}}
-		assert.Equal(t, test.want, c.stallBehindWait(wait, rollback), test.name)
+		c := &checker{scenario: &Scenario{TTL: test.ttl, Recovery: wait.Length()}, stalls: []history.Span{stallAt(test.stallAt, short)}}
+		assert.Equal(t, test.want, c.stallBehindWait(wait, test.missedDelete), test.name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -123,11 +124,10 @@ func Overstated(run *history.Intervals, t *Transcript, claims []Claim) (Claim, *
 	defer t.mu.Unlock()
 
 	// Prefer a claim that shows missing drift, because the other claims could then have either cause.
-	i := slices.IndexFunc(claims, func(c Claim) bool { return c.Excess() > 0 && c.exceedsLifetime() })
-	if i < 0 {
-		i = slices.IndexFunc(claims, func(c Claim) bool { return c.Excess() > 0 })
+	c := slices.MaxFunc(claims, func(a, b Claim) int { return cmp.Compare(a.Excess(), b.Excess()) })
+	if i := slices.IndexFunc(claims, func(c Claim) bool { return c.Excess() > 0 && c.exceedsLifetime() }); i >= 0 {
+		c = claims[i]
 	}
-	c := claims[i]
 
 	breach := rules.Breach{Rule: rules.Validity, Evidence: c.describe() + " " + countOverstated(claims)}
 	v := &violation{Intervals: run, transcript: t, clients: []int{c.Client}, Span: history.Span{From: c.Call.From, To: c.at}}

@@ -214,6 +214,23 @@ func (v *violation) brokenRule(l *leftover) rules.Rule {
 	return ""
 }
 
+// neverRollsBackLocked reports whether the replies to some acquisitions were lost, and the next command
+// to that node was always another acquisition. The commands with the given label acquire the lock.
+func (t *Transcript) neverRollsBackLocked(acquire string) bool {
+	type link struct{ client, node int }
+	isUnanswered := map[link]bool{} // whether the link's previous command was such an acquisition
+	anyUnanswered := false
+	for _, c := range t.commands {
+		l, acquires := link{client: c.client, node: c.node}, c.label() == acquire
+		if isUnanswered[l] && !acquires {
+			return false
+		}
+		isUnanswered[l] = acquires && c.fault == proxy.DropReply
+		anyUnanswered = anyUnanswered || isUnanswered[l]
+	}
+	return anyUnanswered
+}
+
 func (l *leftover) isOfFailedCall() bool { return l.call != nil && l.call.Outcome == history.Refused }
 
 // describe returns sentences that say where the leftover is, and how it got there.

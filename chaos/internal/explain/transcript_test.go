@@ -71,3 +71,22 @@ func TestAFanOutBecomesOneRowWithoutReorderingANodesReplies(t *testing.T) {
 	}
 	assert.Equal(t, []string{"SET client-1: OK||", "SET client-2: OK|OK|OK (reset) ×2", "SET client-1: |OK|"}, rows)
 }
+
+func TestOneRollbackAfterALostReplyShowsThatTheLockRollsBack(t *testing.T) {
+	transcript := newTranscript()
+	send := func(node int, name string, fault proxy.Kind) {
+		transcript.Add(1, node, []string{name, "job"})([]byte("+OK\r\n"), fault)
+	}
+
+	send(1, "SET", "")
+	send(2, "SET", "")
+	assert.False(t, transcript.neverRollsBackLocked("SET"), "no reply was lost")
+
+	send(1, "SET", proxy.DropReply)
+	send(2, "DEL", "")
+	send(1, "SET", proxy.DropReply)
+	assert.True(t, transcript.neverRollsBackLocked("SET"), "only the node that answered got a delete")
+
+	send(1, "DEL", "")
+	assert.False(t, transcript.neverRollsBackLocked("SET"))
+}

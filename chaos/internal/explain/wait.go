@@ -32,9 +32,9 @@ type Blockage struct {
 	Explanation *report.Explanation
 	Breach      rules.Breach
 
-	// Leftover is the span in which a client should have deleted the keys that blocked the lock. It
-	// is zero if no such keys were found, or if they have no TTL.
-	Leftover history.Span
+	// MissedDelete is set if the keys that blocked the lock may be those of deletes that timed out. It is
+	// not set if the keys have no TTL, or if the lock never sends such deletes.
+	MissedDelete bool
 }
 
 // Explain says why nobody got the lock. The run must be over.
@@ -105,9 +105,7 @@ func (v *violation) blameLeftovers(all []*leftover) (b Blockage, text string) {
 	b.Breach = rules.Breach{Rule: v.brokenRule(l), Evidence: l.describe()}
 	v.Span, v.clients = v.origin(l), []int{l.set.client}
 	v.title = "the key stays on " + nodeList(l.nodes)
-	if l.ttl >= 0 {
-		b.Leftover = v.Span
-	}
+	b.MissedDelete = l.ttl >= 0 && !v.transcript.neverRollsBackLocked(l.set.label())
 	return b, " Leftover keys blocked the lock." + describeLeftovers(all)
 }
 
