@@ -30,14 +30,14 @@ type wrongLock struct {
 var wrongLocks = []wrongLock{
 	{mistake: smallQuorum, rule: rules.Majority, scenario: "split-brain", evidence: `succeeded, although only 2 of 5 nodes agreed`},
 	{mistake: majorityOfAnswers, rule: rules.Majority, scenario: "split-brain", evidence: `only [12] of 5 nodes agreed .*did not reach`},
-	{mistake: largeQuorum, rule: rules.Minority, scenario: "two-down", evidence: `is a majority of 5, but its attempt failed`},
+	{mistake: largeQuorum, rule: rules.Minority, scenario: "two-down", evidence: `a majority of the 5 nodes, but its attempt failed`},
 	{mistake: sequential, rule: rules.Minority, scenario: "minority-down", evidence: `attempt went on for .* not wait for a faulty node`},
 	{mistake: noElapsedInAcquire, rule: rules.Validity, scenario: "slow-replies", evidence: `^After its Acquire.* rate of 1\.01\..* already elapsed.* after 0 of \d+ extensions`},
 	{mistake: noElapsedInExtend, rule: rules.Validity, scenario: "slow-replies", evidence: `^After its Extend.* rate of 1\.01\..* already elapsed.* after 0 of \d+ acquisitions`},
 	{mistake: noDrift, rule: rules.Validity, scenario: "slow-replies", evidence: `rate of 1\.01\..* too little for clock drift`},
 	{mistake: noRollback, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed.* no further command with that value to any node`},
 	{mistake: rollbackWhereAnswered, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed; the replies to that command were lost`},
-	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `did not hold the lock, deleted .* with DEL`},
+	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `DEL.* deleted client-\d's key|deleted client-\d's key .* with DEL`},
 	{mistake: overwritingExtension, rule: rules.Ownership, scenario: "crashed-holder", evidence: `Extend succeeded after its lock had expired.* sent SET`},
 	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes 1-3, and has no TTL`},
 }
@@ -71,6 +71,13 @@ func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
 			w.assertBlamed(t, []rules.Run{runOf(r)})
 		})
 	}
+}
+
+// Such a lock never calls a node after its lock has expired, so only a late request exposes it.
+func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testing.T) {
+	lock := textbook{mistake: overwritingExtension, checksValidity: true, nodeTimeout: 50 * ms, simulated: true}
+	r := simulate(t, harness.Config{Scenario: shipped(t, "late-requests"), Driver: lock.driver, Seed: 1})
+	wrongLock{rule: rules.Ownership, evidence: `sent SET before this hold began\. It arrived 1\.4 s later, and overwrote`}.assertBlamed(t, []rules.Run{runOf(r)})
 }
 
 func TestTheCorrectLockPassesEveryRule(t *testing.T) {

@@ -153,6 +153,22 @@ func TestAFailedRecoveryQuotesTheErrorThatTheLibraryHid(t *testing.T) {
 	assert.Len(t, r.Checks, 6, "the client did send its delete, so no rule is named")
 }
 
+func TestAFailedRecoverySaysThatAKeyOutlastsTheTTL(t *testing.T) {
+	minute := func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		l, err := flaws{latency: ms}.driver(ctx, nodes)
+		return fixedTTLLocker{l}, err
+	}
+	r := simulate(t, harness.Config{Scenario: short(harness.Fault{Name: "crash-client"}), Driver: minute})
+	assert.Contains(t, r.Summary.Explanation.Text, "The key outlasts the scenario's TTL of 100 ms, which the lock must use.")
+}
+
+// A fixedTTLLocker ignores the TTL that it is given.
+type fixedTTLLocker struct{ driver.Locker }
+
+func (l fixedTTLLocker) TryAcquire(ctx context.Context, name string, _ time.Duration) (driver.Lock, error) {
+	return l.Locker.TryAcquire(ctx, name, time.Minute)
+}
+
 func TestTheExplanationKeepsALongFaultBesideManyShortFaults(t *testing.T) {
 	s := short(
 		harness.Fault{Name: "slow", By: ms, Nodes: "all"},

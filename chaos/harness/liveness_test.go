@@ -82,7 +82,7 @@ func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: needsAllNodes.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
 	assert.Contains(t, required(t, r).Detail, "the pause of node 1", "the first of three failures")
-	assert.Contains(t, r.Summary.Explanation.Text, "set its key on nodes 2 and 3, which is a majority of 3, but its attempt failed")
+	assert.Contains(t, r.Summary.Explanation.Text, "set its key on nodes 2 and 3, a majority of the 3 nodes, but its attempt failed")
 	assert.NotContains(t, r.Summary.Explanation.Text, "shorten", "the attempts were quick")
 }
 

@@ -43,9 +43,10 @@ const (
 // A textbook is a Redlock that follows the published algorithm, except for one mistake. It has no
 // retries and no background cleanup.
 type textbook struct {
-	mistake     mistake
-	nodeTimeout time.Duration
-	simulated   bool // the nodes are those of [harness.Simulate]
+	mistake        mistake
+	nodeTimeout    time.Duration
+	checksValidity bool // not a mistake: Extend fails at once if the lock has expired
+	simulated      bool // the nodes are those of [harness.Simulate]
 }
 
 func (t textbook) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
@@ -219,6 +220,10 @@ func (l *textbookLock) Release(ctx context.Context) error {
 }
 
 func (l *textbookLock) Extend(ctx context.Context, ttl time.Duration) error {
+	if l.checksValidity && l.Remaining() <= 0 {
+		return errors.New("expired")
+	}
+
 	start := time.Now()
 	v := l.askAll(ctx, func(ctx context.Context, node int) (bool, error) {
 		switch n := l.nodes[node]; l.mistake {

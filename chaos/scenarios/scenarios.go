@@ -27,5 +27,8 @@ func Names() (names []string) {
 // command runs for "-scenario conformance". A correct Redlock passes all of them, in about three
 // minutes.
 func Conformance() []string {
-	return []string{"crashed-holder", "split-brain", "holder-cut-off", "slow-replies", "lost-replies", "two-down", "minority-down"}
+	return []string{
+		"crashed-holder", "late-requests", "split-brain", "holder-cut-off",
+		"slow-replies", "lost-replies", "two-down", "minority-down",
+	}
 }

@@ -233,8 +233,9 @@ func (t *Transcript) neverRollsBackLocked(acquire string) bool {
 
 func (l *leftover) isOfFailedCall() bool { return l.call != nil && l.call.Outcome == history.Refused }
 
-// describe returns sentences that say where the leftover is, and how it got there.
-func (l *leftover) describe() string {
+// describe returns sentences that say where the leftover is, and how it got there. The parameter is the
+// scenario's TTL.
+func (l *leftover) describe(ttl time.Duration) string {
 	client := history.Owner(l.set.client)
 	text := fmt.Sprintf("The key %q stayed on %s", l.name, nodeList(l.nodes))
 	if l.ttl < 0 {
@@ -261,6 +262,8 @@ func (l *leftover) describe() string {
 	switch last := l.lastCommand(); {
 	case l.ttl < 0:
 		return text + "."
+	case last == nil && !l.isOfFailedCall() && l.found-l.set.at+l.ttl > ttl*3/2:
+		return text + ". The key outlasts the scenario's TTL of " + words.Length(ttl) + ", which the lock must use."
 	case last != nil:
 		return text + fmt.Sprintf(". The last command with its value was %s, and node %d replied %q.", last.label(), last.node, last.reply)
 	case len(others) > 0:

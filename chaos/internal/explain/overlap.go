@@ -23,7 +23,7 @@ type overlap struct {
 // prefers the causes that it can prove, and names a rule only for those.
 func (o *overlap) cause() rules.Breach {
 	for _, find := range []func() rules.Breach{
-		o.overstatedValidity, o.lateExtension, o.smallQuorum, o.unfinishedExtension, o.lateCall, o.plainDelete,
+		o.overstatedValidity, o.lateExtension, o.smallQuorum, o.unfinishedExtension, o.lateCall, o.uncheckedWrite,
 	} {
 		if b := find(); b.Evidence != "" {
 			return b
@@ -112,21 +112,37 @@ func (o *overlap) lateCall() (b rules.Breach) {
 	return b
 }
 
-// plainDelete applies if another client deleted the first holder's key without checking its value.
-func (o *overlap) plainDelete() rules.Breach {
+// uncheckedWrite applies if the first holder's key was deleted or overwritten without a check of its
+// value, by another client or by a delayed command.
+func (o *overlap) uncheckedWrite() rules.Breach {
 	if !o.mustHaveKeys() {
 		return rules.Breach{}
 	}
+
 	_, success := o.lastSuccess(o.first)
-	votes := o.transcript.votesLocked(o.first.Client, success, o.Nodes)
-	for _, c := range o.transcript.sentLocked(history.Span{From: success.From, To: o.To}) {
-		set := votes.last[c.node]
-		if c.client != o.first.Client && c.isPlainDelete() && slices.Contains(votes.agreed, c.node) && c.sent >= set.at {
-			o.clients = append(o.clients, c.client)
-			text := fmt.Sprintf("%s, which did not hold the lock, deleted %s's key on node %d with %s. Then %s acquired the lock too.",
-				history.Owner(c.client), history.Owner(o.first.Client), c.node, c.label(), history.Owner(o.second.Client))
-			return rules.Breach{Rule: rules.Ownership, Evidence: text}
+	votes := o.transcript.votesLocked(o.first.Client, history.Span{From: o.first.Asked, To: o.first.From}, o.Nodes)
+	for _, c := range o.transcript.sentLocked(history.Span{From: o.first.Asked - 2*o.MaxTTL, To: o.To}) {
+		isFormer := c.sent < o.first.Asked
+		if c.client == o.first.Client && !isFormer || !slices.Contains(votes.agreed, c.node) {
+			continue
 		}
+
+		// Replies on different connections can be recorded out of order, so their times are not compared.
+		set := votes.last[c.node]
+		isAfterSet := c.sent >= set.at || c.at >= o.first.From
+		verb := c.uncheckedEffect(set)
+		if verb == "" || !isAfterSet || c.at < success.From || c.at > o.To {
+			continue
+		}
+
+		o.clients = append(o.clients, c.client)
+		sender, effect := history.Owner(c.client), fmt.Sprintf("%s %s's key on node %d", verb, history.Owner(o.first.Client), c.node)
+		text := fmt.Sprintf("%s, which did not hold the lock, %s with %s.", sender, effect, c.label())
+		if isFormer {
+			o.From = c.sent // includes the fault that delayed the command
+			text = fmt.Sprintf("%s had sent %s before this hold began. It arrived %s later, and %s.", sender, c.label(), words.Length(c.at-c.sent), effect)
+		}
+		return rules.Breach{Rule: rules.Ownership, Evidence: text + " Then " + history.Owner(o.second.Client) + " acquired the lock too."}
 	}
 	return rules.Breach{}
 }
@@ -137,7 +153,7 @@ func (o *overlap) timing() string {
 	renewed, how := o.lastRenewal()
 	text := fmt.Sprintf("%s acquired the lock %s after %s's %s", history.Owner(o.second.Client), words.Length(o.To-renewed), holder, how)
 	if o.isExpired(renewed) {
-		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder.", text, ttl, holder)
+		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder. A holder must extend its lock on a majority of the nodes, or stop in time.", text, ttl, holder)
 	}
 
 	text += ", although the TTL is " + ttl + "."

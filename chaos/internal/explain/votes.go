@@ -60,14 +60,27 @@ func (c *command) isSetNX() bool {
 // didSet reports whether the command is a SET NX that has set its key.
 func (c *command) didSet() bool { return c.isSetNX() && (c.result() == "OK" || c.result() == "1") }
 
-// isPlainDelete reports whether the command has deleted a key without reading its value.
-func (c *command) isPlainDelete() bool {
+// uncheckedEffect returns "deleted" or "overwrote" if the command did that to the key of an acquisition,
+// without reading the key's value. Otherwise it returns "".
+func (c *command) uncheckedEffect(acquisition *command) string {
 	name := c.name
 	if c.script != nil && len(c.script.calls) == 1 {
 		name = c.script.calls[0]
 	}
-	return (name == "DEL" || name == "UNLINK") && c.result() == "1"
+
+	key, _, _ := strings.Cut(strings.TrimSpace(c.args), " ")
+	switch {
+	case !acquisition.hasArgument(key):
+		return ""
+	case (name == "DEL" || name == "UNLINK") && c.result() == "1":
+		return "deleted"
+	case c.isPlainSet() && c.result() == "OK" && !acquisition.isPlainSet(): // otherwise every acquisition overwrites
+		return "overwrote"
+	}
+	return ""
 }
+
+func (c *command) isPlainSet() bool { return c.name == "SET" && !c.isSetNX() }
 
 // nodeList formats distinct nodes in any order: "node 1", "nodes 1 and 2", or "nodes 1-5".
 func nodeList(nodes []int) string {

@@ -71,7 +71,7 @@ func (w Wait) Explain(run *history.Intervals, t *Transcript) (b Blockage) {
 	case w.DuringOutage && slices.ContainsFunc(calls, v.isSlowFailure):
 		cause = v.timeoutAdvice()
 	default:
-		cause = describeLeftovers(leftovers)
+		cause = v.describeLeftovers(leftovers)
 	}
 	b.Explanation = v.explanation(w.Summary + faults + cause + details)
 	return b
@@ -102,16 +102,16 @@ func (v *violation) blameLeftovers(all []*leftover) (b Blockage, text string) {
 	all[0], all[i] = all[i], all[0]
 	l := all[0]
 
-	b.Breach = rules.Breach{Rule: v.brokenRule(l), Evidence: l.describe()}
+	b.Breach = rules.Breach{Rule: v.brokenRule(l), Evidence: l.describe(v.MaxTTL)}
 	v.Span, v.clients = v.origin(l), []int{l.set.client}
 	v.title = "the key stays on " + nodeList(l.nodes)
 	b.MissedDelete = l.ttl >= 0 && !v.transcript.neverRollsBackLocked(l.set.label())
-	return b, " Leftover keys blocked the lock." + describeLeftovers(all)
+	return b, " Leftover keys blocked the lock." + v.describeLeftovers(all)
 }
 
-func describeLeftovers(all []*leftover) (text string) {
+func (v *violation) describeLeftovers(all []*leftover) (text string) {
 	for _, l := range all[:min(len(all), maxLeftovers)] {
-		text += " " + l.describe()
+		text += " " + l.describe(v.MaxTTL)
 	}
 	return text
 }
@@ -152,20 +152,20 @@ func (v *violation) dependentAttempt(call history.Call, w Wait, healthy []int) s
 	client, took := history.Owner(call.Client), words.Length(call.Length())
 	switch isSlow := span.Length() >= v.MaxTTL; {
 	case len(granting) >= v.Quorum && isSlow:
-		return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt went on for %s.%s",
+		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt went on for %s.%s",
 			client, nodeList(granting), v.Nodes, took, v.timeoutAdvice())
 	case len(granting) >= v.Quorum && call.Outcome == history.Refused:
-		return fmt.Sprintf("%s set its key on %s, which is a majority of %d, but its attempt failed after %s.",
+		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt failed after %s.",
 			client, nodeList(granting), v.Nodes, took)
 	case len(asked) < v.Quorum && isSlow:
-		return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault.%s",
+		return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault. It should ask all nodes at once.%s",
 			client, words.Length(span.Length()), nodeList(skipped), v.timeoutAdvice())
 	}
 	return ""
 }
 
 func (v *violation) timeoutAdvice() string {
-	return fmt.Sprintf(" The lock must ask all nodes at once, and not wait for a faulty node. If its timeouts are long compared with "+
+	return fmt.Sprintf(" The lock must not wait for a faulty node. If its timeouts are long compared with "+
 		"the TTL of %s, shorten them, or rerun with the -ttl that you use in production.", words.Length(v.MaxTTL))
 }
 

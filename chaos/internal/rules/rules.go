@@ -73,8 +73,8 @@ var tests = []test{
 		passed: "attempts whose replies were lost did not block the lock",
 	},
 	{
-		rule: Ownership, scenarios: []string{"crashed-holder"}, check: "expiry",
-		passed: "a holder whose lock had expired did not affect the next holder",
+		rule: Ownership, scenarios: []string{"crashed-holder", "late-requests"}, check: "expiry",
+		passed: "late calls and late requests did not affect the next holder",
 	},
 	{
 		rule: Expiry, scenarios: []string{"crashed-holder"}, check: "recovery", rivals: []Rule{Rollback},
