@@ -76,6 +76,9 @@ func run(ctx context.Context, args []string, c console) int {
 	return o.status
 }
 
+// unfinished is the reason in the reports of a run that is still running, or was interrupted.
+const unfinished = "the run has not finished"
+
 // execute runs the mode. With -backend urls, it first describes the run, and uses the user's
 // servers only if -yes is set.
 func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
@@ -83,13 +86,16 @@ func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
 		if err := s.load(); err != nil {
 			return outcome{}, err
 		}
+		if !f.check {
+			s.saySkipped()
+		}
 	}
 	if f.list || f.check {
 		return m.run(ctx)
 	}
 	// This placeholder replaces the results of an earlier run, and remains if the process is
 	// killed.
-	if err := writeJUnit(f.junit, []testCase{{name: "chaos", status: exitCannotRun, reason: "the run has not finished"}}); err != nil {
+	if err := writeJUnit(f.junit, []testCase{{name: "chaos", status: exitCannotRun, reason: unfinished}}); err != nil {
 		return outcome{}, err
 	}
 	if f.backend.name == "urls" {

@@ -50,9 +50,12 @@ func (m *scenarioMode) reportRules(o outcome) (outcome, error) {
 			continue
 		}
 		runs = append(runs, rules.Run{Scenario: r.name, Checks: r.result.Checks, History: r.result.History})
-		page.Runs = append(page.Runs, rules.Link{
-			Scenario: r.name, Description: r.resolved.Description, Exit: r.result.Summary.Exit, Reason: r.result.Reason,
-		})
+
+		link := rules.Link{Scenario: r.name, Description: r.resolved.Description, Exit: r.result.Summary.Exit, Reason: r.result.Reason}
+		if e := r.result.Summary.Explanation; e != nil {
+			link.Explanation = e.Text
+		}
+		page.Runs = append(page.Runs, link)
 	}
 
 	page.Rows = rules.Judge(runs)
@@ -75,10 +78,12 @@ func summarizeRules(rows []rules.Row, o outcome) string {
 	}
 
 	switch broken := names[check.Failed]; {
+	case o.status == exitCannotRun:
+		return o.reason
 	case len(broken) == 1:
 		return "the lock breaks the rule " + broken[0]
 	case len(broken) > 1:
-		return fmt.Sprintf("the lock breaks %d rules: %s", len(broken), words.Listed(broken))
+		return fmt.Sprintf("the lock breaks %d of %d rules", len(broken), len(rows))
 	case o.status != exitPass:
 		return o.reason
 	}

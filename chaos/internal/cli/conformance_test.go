@@ -40,7 +40,7 @@ func forbiddenURLs(t *testing.T, count int) string {
 
 func TestConformanceStandsForItsScenariosThatFitTheBackend(t *testing.T) {
 	require.Equal(t, scenarios.Conformance(), checkedValues(t, "name", "-scenario", "Conformance"))
-	require.Equal(t, []string{"crashed-holder", "minority-down"},
+	require.Equal(t, []string{"crashed-holder", "late-requests", "minority-down"},
 		checkedValues(t, "name", "-scenario", "conformance", "-backend", "urls", "-urls", forbiddenURLs(t, 3)))
 
 	status, out := chaos(t, "-scenario", "conformance", "-backend", "urls", "-urls", forbiddenURLs(t, 1))
@@ -57,7 +57,7 @@ func TestConformanceRefusesFlagsThatWouldChangeWhatItTests(t *testing.T) {
 }
 
 func TestTheTTLFlagOnlyRaisesTheOwnTTLOfAShippedScenario(t *testing.T) {
-	require.Equal(t, []string{"4s", "16s"}, checkedValues(t, "ttl", "-scenario", "two-down,lost-replies", "-ttl", "4s"))
+	require.Equal(t, []string{"4s", "15s"}, checkedValues(t, "ttl", "-scenario", "two-down,lost-replies", "-ttl", "4s"))
 	require.Equal(t, []string{"32s", "32s"}, checkedValues(t, "ttl", "-scenario", "two-down,lost-replies", "-ttl", "32s"))
 }
 
@@ -96,6 +96,10 @@ func TestAConformanceRunEndsWithARowForEachRule(t *testing.T) {
 	o, _, _ = reportConformance(t, exitFail, rules.Breach{Rule: rules.Rollback, Evidence: "A key stayed."}.Outcome())
 	require.Contains(t, o.line(), `FAIL: the lock breaks the rule "A failed attempt is released everywhere". Report:`)
 
+	o, _, page = reportConformance(t, exitCannotRun, rules.Breach{Rule: rules.Rollback, Evidence: "A key stayed."}.Outcome())
+	require.Equal(t, "the scenarios' results", o.reason)
+	require.Contains(t, page, "A key stayed", "an interrupted run keeps its findings")
+
 	o, out, _ = reportConformance(t, exitFail, check.Outcome{Name: "recovery", Status: check.Failed})
 	require.Equal(t, "the scenarios' results", o.reason)
 	require.NotContains(t, out, "FAIL", "no rule is blamed without evidence")
@@ -112,7 +116,7 @@ func TestSoakOurClientAndRedlockRunFollowTheRules(t *testing.T) {
 			status, out := command(t, append(args, "-scenario", "conformance", "-out", t.TempDir())...)
 			requirePass(t, status, out)
 			require.Contains(t, out, want)
-			require.Contains(t, out, "[7/7] minority-down")
+			require.Contains(t, out, "[8/8] minority-down")
 		})
 	}
 }

@@ -63,6 +63,13 @@ func (m *scenarioMode) lacksServers(name string) bool {
 	return err == nil && m.backend.name == "urls" && s.Nodes > len(m.backend.urls)
 }
 
+// saySkipped names the scenarios that are known not to run.
+func (m *scenarioMode) saySkipped() {
+	for _, c := range m.skipped {
+		m.say("Skipping %s", c.skipped)
+	}
+}
+
 // isInSet reports whether a set in -scenario has the scenario.
 func (m *scenarioMode) isInSet(r *scenarioRun) bool {
 	return slices.ContainsFunc(m.sets, func(set string) bool { return slices.Contains(scenarioSets[set], r.file) })
@@ -72,11 +79,8 @@ func (m *scenarioMode) isInSet(r *scenarioRun) bool {
 // first scenario that cannot run, unless the backend lacks a fault of a scenario in a set.
 func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
-	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
+	if err := report.WriteIndex(m.folder, exitCannotRun, unfinished, nil); err != nil {
 		return outcome{}, err
-	}
-	for _, c := range m.skipped {
-		m.say("Skipping %s", c.skipped)
 	}
 
 	var (
@@ -96,7 +100,7 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 			continue
 		}
 		if cases = append(cases, o.cases...); err != nil {
-			return outcome{report: m.folder, cases: cases}, err
+			return m.reportUnfinished(cases, err)
 		}
 
 		fmt.Fprintln(m.out)
@@ -125,6 +129,19 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 		reason += ". " + pointer
 	}
 	return worst, report.WriteIndex(m.folder, worst.status, reason, sections)
+}
+
+// reportUnfinished returns the outcome of a list that ended with an error. A conformance run still
+// reports the rules, because users interrupt it when they see a failure.
+func (m *scenarioMode) reportUnfinished(cases []testCase, cause error) (outcome, error) {
+	o := outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}
+	if !slices.Contains(m.sets, setConformance) || m.runs[0].result == nil {
+		return o, cause
+	}
+
+	fmt.Fprintln(m.out)
+	o, err := m.reportRules(o)
+	return o, errors.Join(cause, err)
 }
 
 // runListed runs the scenario with the given index. In a conformance run, it prints only the progress

@@ -31,6 +31,7 @@ type Link struct {
 	Description string
 	Exit        int
 	Reason      string
+	Explanation string // of the first violation, if any
 }
 
 // Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.

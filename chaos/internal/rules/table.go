@@ -90,7 +90,13 @@ func (t test) judgeRun(run Run, all []Run) Row {
 		return Row{Rule: t.rule, Status: check.Skipped, Detail: run.Skipped}
 	}
 
-	const unattributed = ", but the run does not show that this rule is the cause"
+	unattributed := ", but the run does not show that this rule is the cause"
+	for _, other := range tests {
+		if run.outcome(other.rule.checkName()).Status == check.Failed {
+			unattributed = `, but the run breaks the rule "` + string(other.rule) + `", which may be the cause`
+		}
+	}
+
 	h, own, activity := run.History, run.outcome(t.check), run.outcome("activity")
 	switch {
 	case run.overlapsDuringFaults(): // a lock that is not exclusive passes the other checks too easily
