@@ -162,6 +162,27 @@ func TestAFailedRecoverySaysThatAKeyOutlastsTheTTL(t *testing.T) {
 	assert.Contains(t, r.Summary.Explanation.Text, "The key outlasts the scenario's TTL of 100 ms, which the lock must use.")
 }
 
+// A recordingLocker stores its holder in a second key, which has no TTL.
+type recordingLocker struct{ *flawedLocker }
+
+func (l recordingLocker) TryAcquire(ctx context.Context, name string, _ time.Duration) (driver.Lock, error) {
+	lock, err := l.flawedLocker.TryAcquire(ctx, name, time.Minute)
+	if err == nil {
+		l.sendToAll(ctx, "SET", name+":holder", "me")
+	}
+	return lock, err
+}
+
+func TestAKeyThatIsNotTheLockIsNoLeftover(t *testing.T) {
+	recording := func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		l, err := flaws{latency: ms}.driver(ctx, nodes)
+		return recordingLocker{l.(*flawedLocker)}, err
+	}
+	r := simulate(t, harness.Config{Scenario: short(harness.Fault{Name: "crash-client"}), Driver: recording})
+	assert.Contains(t, r.Summary.Explanation.Text, `The key "job-1" stayed`)
+	assert.NotContains(t, r.Summary.Explanation.Text, "no TTL")
+}
+
 // A fixedTTLLocker ignores the TTL that it is given.
 type fixedTTLLocker struct{ driver.Locker }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -77,7 +76,10 @@ func (v *violation) leftovers(wait Wait) (all []*leftover) {
 		}
 		for _, key := range in.keys {
 			isSame := func(other storedKey) bool { return other.name == key.name && other.value == key.value }
-			if slices.ContainsFunc(all, func(l *leftover) bool { return isSame(l.storedKey) }) {
+			isListed := slices.ContainsFunc(all, func(l *leftover) bool { return isSame(l.storedKey) })
+			// The waiting clients ask for the lock's key, but not for other data that a holder has stored.
+			isWanted := slices.ContainsFunc(v.transcript.sentLocked(wait.Span), func(c *command) bool { return c.key == key.name })
+			if isListed || !isWanted {
 				continue
 			}
 
@@ -144,10 +146,6 @@ func (v *violation) isCutOff(l *leftover, timeout time.Duration) bool {
 	}
 	rest := history.Span{From: v.origin(l).To, To: l.call.To}
 	return len(v.transcript.askedLocked(l.call.Client, rest)) == 0
-}
-
-func (c *command) hasArgument(text string) bool {
-	return strings.Contains(c.args, " "+text+" ") || strings.HasSuffix(c.args, " "+text)
 }
 
 // lastCommand returns the last command with the leftover's value that one of its nodes got after

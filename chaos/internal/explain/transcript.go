@@ -63,6 +63,11 @@ type request struct {
 	name   string
 	script *script // nil unless the command runs a script
 	args   string  // the arguments after the name and the script
+	key    string  // the first of those arguments
+}
+
+func (r *request) hasArgument(text string) bool {
+	return strings.Contains(r.args, " "+text+" ") || strings.HasSuffix(r.args, " "+text)
 }
 
 // A script is a Lua script. Its source is empty if the servers had it cached before the run.
@@ -140,6 +145,9 @@ func (t *Transcript) parseLocked(args []string) *request {
 		r.script, args = t.scriptLocked(strings.ToLower(args[0])), args[2:] // omits the number of keys
 	case strings.HasPrefix(r.name, "EVAL") && len(args) > 1:
 		r.script, args = t.learnLocked(args[0]), args[2:]
+	}
+	if len(args) > 0 {
+		r.key = t.argumentText(args[0])
 	}
 	for _, arg := range args[:min(len(args), maxRequest)] {
 		r.args += " " + t.argumentText(arg)

@@ -68,9 +68,8 @@ func (c *command) uncheckedEffect(acquisition *command) string {
 		name = c.script.calls[0]
 	}
 
-	key, _, _ := strings.Cut(strings.TrimSpace(c.args), " ")
 	switch {
-	case !acquisition.hasArgument(key):
+	case !acquisition.hasArgument(c.key):
 		return ""
 	case (name == "DEL" || name == "UNLINK") && c.result() == "1":
 		return "deleted"

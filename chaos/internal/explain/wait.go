@@ -196,6 +196,10 @@ func (t *Transcript) askedLocked(client int, s history.Span) (nodes []int) {
 
 // waitingCalls returns sentences that say how the acquire calls during the wait ended.
 func (v *violation) waitingCalls(calls []history.Call, w Wait) string {
+	if len(calls) == 0 {
+		return " No client made an acquire call during the wait."
+	}
+
 	var held, failed, pending int
 	var longest time.Duration
 	for _, c := range calls {
