@@ -88,6 +88,29 @@ func TestALockWithoutATTLCanSkipTheExpiryCheck(t *testing.T) {
 	assert.Equal(t, check.Skipped, r.Checks[5].Status)
 }
 
+// A renewingLocker's locks are never lost, as if a goroutine kept extending them.
+type renewingLocker struct{ driver.Locker }
+
+type renewingLock struct{ driver.Lock }
+
+func (renewingLock) Remaining() time.Duration { return time.Second }
+
+func (l renewingLocker) TryAcquire(ctx context.Context, name string, _ time.Duration) (driver.Lock, error) {
+	lock, err := l.Locker.TryAcquire(ctx, name, time.Hour)
+	return renewingLock{lock}, err
+}
+
+func TestALockThatRenewsItselfSkipsTheExpiryCheckEvenIfTheRecoveryIsShort(t *testing.T) {
+	renewing := func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		l, err := flaws{}.driver(ctx, nodes)
+		return renewingLocker{l}, err
+	}
+	s := short()
+	s.TTL = 10 * s.Recovery
+	r := simulate(t, harness.Config{Scenario: s, Driver: renewing})
+	assert.Equal(t, check.Outcome{Name: "expiry", Status: check.Skipped, Detail: "the holder kept the lock beyond its TTL"}, r.Checks[5])
+}
+
 // A forgottenWaiter never gets the lock, and waits until its context ends.
 type forgottenWaiter struct{}
 

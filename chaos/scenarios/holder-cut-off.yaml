@@ -4,7 +4,7 @@ nodes: 5
 clients: 2
 hold: {min: 4s, max: 4500ms}
 duration: 12s
-recovery: 9s
+recovery: 8s
 min_grants: 2
 faults:
   - {fault: reset, at: 500ms, for: 4s, every: 5s, nodes: majority, clients: holder}

@@ -32,11 +32,13 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	} else if inject.Sleep(ctx, r.ttl/4) == nil {
 		_ = first.extend() // the history has the result
 	}
-	renewed := false
-	r.until(ctx, 2*r.ttl+r.Recovery, func() bool {
-		renewed = first.job == nil && first.check() && r.Log.Now() > first.since+3*r.ttl
+
+	// The wait allows for a key that outlasts the claimed validity.
+	stillHeld := false
+	r.until(ctx, r.ttl+min(r.ttl, r.Recovery)+r.Recovery, func() bool {
+		stillHeld = first.job == nil && first.check()
 		second = other.try(r.Recovery)
-		return second != nil || renewed
+		return second != nil || stillHeld && r.Log.Now() > first.since+3*r.ttl
 	})
 	waited := r.Log.Now()
 	if first.job != nil {
@@ -48,7 +50,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	}
 	first.release()
 	switch {
-	case second == nil && renewed:
+	case second == nil && stillHeld:
 		return check.Skipped, "the holder kept the lock beyond its TTL"
 	case second == nil && first.job != nil: // a command reports no validity, so this is no failure
 		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
