@@ -37,7 +37,7 @@ var wrongLocks = []wrongLock{
 	{mistake: noDrift, rule: rules.Validity, scenario: "slow-replies", evidence: `rate of 1\.01\..* too little for clock drift`},
 	{mistake: noRollback, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed.* no further command with that value to any node`},
 	{mistake: rollbackWhereAnswered, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed; the replies to that command were lost`},
-	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `DEL.* deleted client-\d's key|deleted client-\d's key .* with DEL`},
+	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `DEL.* deleted client-\d's key|deleted client-\d's key with DEL`},
 	{mistake: overwritingExtension, rule: rules.Ownership, scenario: "crashed-holder", evidence: `Extend succeeded after its lock had expired.* sent SET`},
 	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes 1-3, and has no TTL`},
 }

@@ -174,6 +174,7 @@ func (v *violation) origin(l *leftover) history.Span {
 			s.To = max(s.To, b.To, b.Released)
 		}
 	}
+	s.To = min(s.To, l.found) // a later release may have deleted the key
 	return s
 }
 

@@ -136,8 +136,8 @@ func (o *overlap) uncheckedWrite() rules.Breach {
 		}
 
 		o.clients = append(o.clients, c.client)
-		sender, effect := history.Owner(c.client), fmt.Sprintf("%s %s's key on node %d", verb, history.Owner(o.first.Client), c.node)
-		text := fmt.Sprintf("%s, which did not hold the lock, %s with %s.", sender, effect, c.label())
+		sender, effect := history.Owner(c.client), fmt.Sprintf("%s %s's key", verb, history.Owner(o.first.Client))
+		text := fmt.Sprintf("%s, which did not hold the lock, %s with %s, starting on node %d.", sender, effect, c.label(), c.node)
 		if isFormer {
 			o.From = c.sent // includes the fault that delayed the command
 			text = fmt.Sprintf("%s had sent %s before this hold began. It arrived %s later, and %s.", sender, c.label(), words.Length(c.at-c.sent), effect)

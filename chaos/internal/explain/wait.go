@@ -155,8 +155,7 @@ func (v *violation) dependentAttempt(call history.Call, w Wait, healthy []int) s
 		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt went on for %s.%s",
 			client, nodeList(granting), v.Nodes, took, v.timeoutAdvice())
 	case len(granting) >= v.Quorum && call.Outcome == history.Refused:
-		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt failed after %s.",
-			client, nodeList(granting), v.Nodes, took)
+		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt failed.", client, nodeList(granting), v.Nodes)
 	case len(asked) < v.Quorum && isSlow:
 		return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault. It should ask all nodes at once.%s",
 			client, words.Length(span.Length()), nodeList(skipped), v.timeoutAdvice())
