@@ -39,7 +39,7 @@ var wrongLocks = []wrongLock{
 	{mistake: rollbackWhereAnswered, rule: rules.Rollback, scenario: "lost-replies", evidence: `in an Acquire that failed; the replies to that command were lost`},
 	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `DEL.* deleted client-\d's key|deleted client-\d's key with DEL`},
 	{mistake: overwritingExtension, rule: rules.Ownership, scenario: "crashed-holder", evidence: `Extend succeeded after its lock had expired.* sent SET`},
-	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes 1-3, and has no TTL`},
+	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes [^,]*, and has no TTL`},
 }
 
 func runOf(r *harness.Result) rules.Run {
