@@ -218,15 +218,23 @@ func swapReplaces(s *subject) {
 	s.expect("swap of another's key", swap(second, newValue(), long), node.VoteForeign)
 	s.expectHolder(key, first)
 
-	ttl := 150 * time.Millisecond
-	start := time.Now()
-	a = swap(second, first, ttl)
-	s.expect("swap of the old value", a, node.VoteYes)
-	if !a.Replaced {
-		s.Error("swap of the old value does not say that it has replaced it")
-	}
-	s.expect("release of the old value", s.release(key, first), node.VoteForeign)
-	s.expectExpiry(key, start, ttl)
+	s.briefly(func(ttl time.Duration) bool {
+		start := time.Now()
+		a = swap(second, first, ttl)
+		s.expect("swap of the old value", a, node.VoteYes)
+		if !a.Replaced {
+			s.Error("swap of the old value does not say that it has replaced it")
+		}
+
+		released := s.release(key, first)
+		if time.Since(start) > almost(ttl) {
+			s.expect("swap back to the old value", swap(first, second, long), node.VoteYes)
+			return false
+		}
+		s.expect("release of the old value", released, node.VoteForeign)
+		s.expectExpiry(key, start, ttl)
+		return true
+	})
 }
 
 func swapNumbers(s *subject) {
