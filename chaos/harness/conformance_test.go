@@ -16,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/scenarios"
+	"github.com/quorumlock/redlock/chaos/testbed"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -61,7 +62,15 @@ func (w wrongLock) assertBlamed(t *testing.T, runs []rules.Run) {
 	}
 }
 
+// skipUnderRace skips a long test that .ci/run runs without the race detector.
+func skipUnderRace(t *testing.T) {
+	if testbed.Race {
+		t.Skip("the race detector makes the simulated runs too slow")
+	}
+}
+
 func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
+	skipUnderRace(t)
 	for _, w := range wrongLocks {
 		t.Run(string(w.mistake), func(t *testing.T) {
 			lock := textbook{mistake: w.mistake, nodeTimeout: 50 * ms, simulated: true}
@@ -81,6 +90,7 @@ func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testi
 }
 
 func TestTheCorrectLockPassesEveryRule(t *testing.T) {
+	skipUnderRace(t)
 	lock := textbook{mistake: noMistake, nodeTimeout: 500 * ms, simulated: true}
 	var runs []rules.Run
 	for _, name := range scenarios.Conformance() {
