@@ -41,7 +41,7 @@ type Run struct {
 	description
 }
 
-// description lets Run embed a [about.Text] without exporting the field.
+// description lets Run embed an [about.Text] without exporting the field.
 type description = about.Text
 
 // An Explanation shows what led to a violation.

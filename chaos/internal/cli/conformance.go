@@ -97,7 +97,7 @@ func summarizeRules(rows []rules.Row, o outcome) string {
 
 // ruleCase returns the result for a rule as a JUnit test case.
 func ruleCase(row rules.Row) testCase {
-	c := testCase{name: "rule: " + string(row.Rule), reason: row.Detail}
+	c := testCase{name: row.Rule.CheckName(), reason: row.Detail}
 	switch row.Status {
 	case check.Passed:
 		c.status = exitPass

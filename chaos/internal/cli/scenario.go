@@ -102,7 +102,7 @@ func (m *scenarioMode) add(file string) error {
 	if err != nil {
 		return err
 	}
-	// A shipped scenario has its own TTL only if a shorter TTL would not leave enough time to recover.
+	// -ttl never shortens a TTL that a shipped scenario sets, because its recovery time would shrink too.
 	if m.given["ttl"] && (isFile(file) || m.ttl > s.TTL) {
 		s = s.WithTTL(m.ttl)
 	}

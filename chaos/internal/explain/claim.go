@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A Claim is the validity that a library reported after a successful call. If the library reported
-// several values until its next successful call, the claim is the first value that is too long.
+// A Claim is the validity that a library reported after a successful call. The harness asks repeatedly
+// until the next successful call. The claim is the first answer that is too long, or else the last.
 type Claim struct {
 	history.Holding
 	Call        history.Span
@@ -123,7 +123,8 @@ func Overstated(run *history.Intervals, t *Transcript, claims []Claim) (Claim, *
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	// Prefer a claim that shows missing drift, because the other claims could then have either cause.
+	// The largest excess is the clearest example. But if the allowance for drift is too small, that claim
+	// would seem to ignore the elapsed time, so a claim that shows the drift takes precedence.
 	c := slices.MaxFunc(claims, func(a, b Claim) int { return cmp.Compare(a.Excess(), b.Excess()) })
 	if i := slices.IndexFunc(claims, func(c Claim) bool { return c.Excess() > 0 && c.exceedsLifetime() }); i >= 0 {
 		c = claims[i]

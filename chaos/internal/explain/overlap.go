@@ -60,7 +60,7 @@ func (o *overlap) lateExtension() (b rules.Breach) {
 
 // smallQuorum applies if either hold rests on a call to which only a minority of the nodes agreed.
 func (o *overlap) smallQuorum() rules.Breach {
-	if o.Nodes-len(o.UnusedNodes) < o.Quorum { // such a lock has its own quorum, which may be safe
+	if len(o.usedNodes()) < o.Quorum { // such a lock has its own quorum, which may be safe
 		return rules.Breach{}
 	}
 	for _, hold := range []*history.Belief{o.second, o.first} {
@@ -127,7 +127,8 @@ func (o *overlap) uncheckedWrite() rules.Breach {
 			continue
 		}
 
-		// Replies on different connections can be recorded out of order, so their times are not compared.
+		// Replies on different connections can be recorded out of order. The command is known to follow
+		// the holder's write only if it was sent after that write's reply, or executed after the grant.
 		set := votes.last[c.node]
 		isAfterSet := c.sent >= set.at || c.at >= o.first.From
 		verb := c.uncheckedEffect(set)

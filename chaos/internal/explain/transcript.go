@@ -24,7 +24,7 @@ const (
 	maxRequest  = 200
 	maxReply    = 60
 	maxScript   = 3000
-	maxKeys     = 16 // the names of keys that Inspect reads
+	maxKeys     = 16 // the number of distinct keys that Inspect reads
 )
 
 // omitted lists the commands that are not recorded, because they can contain credentials or only

@@ -33,18 +33,19 @@ type Breach struct {
 
 // Outcome returns the breach as the failed check that a run reports.
 func (b Breach) Outcome() check.Outcome {
-	return check.Outcome{Name: b.Rule.checkName(), Status: check.Failed, Detail: strings.TrimSuffix(b.Evidence, ".")}
+	return check.Outcome{Name: b.Rule.CheckName(), Status: check.Failed, Detail: strings.TrimSuffix(b.Evidence, ".")}
 }
 
-func (r Rule) checkName() string { return "rule: " + string(r) }
+// CheckName returns the rule's name among the checks of a run, and among JUnit test cases.
+func (r Rule) CheckName() string { return "rule: " + string(r) }
 
 // A test says how the conformance scenarios test a rule.
 type test struct {
 	rule      Rule
 	scenarios []string
 
-	// check names the check of the harness that must pass in each scenario. In addition, holds must
-	// not overlap before the scenario's end. That alone is the test if check is empty.
+	// check names the check of the harness that must pass in each scenario, or is empty. Every test
+	// also requires that no holds overlap before the scenario's end.
 	check string
 
 	// rivals lists all other rules whose breach can fail the check. If it is empty, the check has

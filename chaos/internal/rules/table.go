@@ -63,7 +63,7 @@ func (t test) judge(runs []Run) Row {
 	}
 
 	for _, run := range slices.Concat(own, runs) {
-		if o := run.outcome(t.rule.checkName()); o.Status == check.Failed {
+		if o := run.outcome(t.rule.CheckName()); o.Status == check.Failed {
 			return Row{Rule: t.rule, Status: check.Failed, Detail: o.Detail, Scenarios: []string{run.Scenario}}
 		}
 	}
@@ -92,7 +92,7 @@ func (t test) judgeRun(run Run, all []Run) Row {
 
 	unattributed := ", but the run does not show that this rule is the cause"
 	for _, other := range tests {
-		if run.outcome(other.rule.checkName()).Status == check.Failed {
+		if run.outcome(other.rule.CheckName()).Status == check.Failed {
 			unattributed = `, but the run breaks the rule "` + string(other.rule) + `", which may be the cause`
 		}
 	}
