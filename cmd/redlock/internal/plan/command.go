@@ -88,7 +88,7 @@ EXIT STATUS:
 			duration(&s.outage, "outage", "`duration` of an outage of all nodes that a lock survives"),
 			duration(&s.crashWait, "crash-wait", "longest `duration` to wait after a holder crashes"),
 			input.Duration(&s.grace, input.Spec{Name: "grace", Usage: "`duration` that redlock run gives the job to stop", Default: "5s, or -ttl/4 if shorter"}),
-			duration(&s.period, "period", "`duration` between job starts"),
+			input.Var(&s.period, parsePeriod, input.Spec{Name: "period", Usage: "`length` of time between job starts, such as hour, day or 15m", Default: "day"}),
 			input.Var(&s.down, parsePercent, input.Spec{Name: "down", Usage: "downtime of each node in `percent`", Default: s.down.String()}),
 			input.Bool(&s.json, input.Spec{Name: "json", Usage: "print the plan as JSON"}),
 		),

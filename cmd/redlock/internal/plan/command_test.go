@@ -38,12 +38,24 @@ func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 		{"-rtt 2ms -ttl 9999w", "is too long"},
 		{"-rtt 2ms -ttl 30s -restart-guard 24s", "-restart-guard 24s"},
 		{"-rtt 2ms -job 24h -period 1ns", "raise -period"},
+		{"-rtt 2ms -period soon", "hour, day, week and month are also accepted"},
+		{"-rtt 2ms -outage 15000w -crash-wait 15000w", "no TTL up to the limit of"},
+		{"-rtt 2ms -outage 600w -crash-wait 15000w", "no TTL up to the limit of"},
 		{"", "-rtt"},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)
 		assert.Equal(t, 64, status, c.args)
 		assert.Contains(t, errs, c.want, c.args)
 		assert.Empty(t, out, c.args)
+	}
+}
+
+func TestPlanAcceptsThePeriodsOfOnce(t *testing.T) {
+	for name, length := range map[string]string{"hour": "1h", "day": "24h", "@daily": "24h", "week": "7d", "month": "28d"} {
+		status, out, errs := apptest.Run("plan", "-rtt", "2ms", "-json", "-period", name)
+		require.Zero(t, status, errs)
+		_, want, _ := apptest.Run("plan", "-rtt", "2ms", "-json", "-period", length)
+		assert.Equal(t, want, out, name)
 	}
 }
 

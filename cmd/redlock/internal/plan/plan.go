@@ -2,6 +2,7 @@
 package plan
 
 import (
+	"sort"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -60,14 +61,18 @@ const recoveryTimeouts = 3
 const timeoutsPerTTL = 10
 
 // LeastTTL returns the shortest TTL with which a lock survives the outage, rounded up to the given
-// step. It returns 0 if that TTL would exceed the given maximum.
+// step. It returns 0 if that TTL would exceed the given maximum or [redlock.MaxTTL].
 func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
-	for ttl := step; ttl <= most; ttl += step {
-		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.replyTime() && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
-			return ttl
-		}
+	steps := int(min(most, redlock.MaxTTL) / step)
+	suffices := func(ttl time.Duration) bool { // once it is true, it is true for every longer TTL
+		return u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.replyTime() && (u.Grace == 0 || ttl >= u.ShortestTTL())
 	}
-	return 0
+
+	tooShort := sort.Search(steps, func(i int) bool { return suffices(time.Duration(i+1) * step) })
+	if tooShort == steps {
+		return 0
+	}
+	return time.Duration(tooShort+1) * step
 }
 
 // NodeTimeout returns the recommended node timeout, given the tail latency of a quorum.

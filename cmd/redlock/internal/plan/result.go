@@ -209,7 +209,7 @@ func (s *settings) warnings(library, run User) (all []string) {
 // only if that would give a plan for both the library and redlock run.
 func (s *settings) infeasible() error {
 	library, run := s.users()
-	longest := s.crashWait.Truncate(step)
+	longest := min(s.crashWait, redlock.MaxTTL).Truncate(step)
 	outage := min(library.Survives(longest), run.Survives(longest)).Truncate(100 * time.Millisecond)
 	if outage <= 0 || library.LeastTTL(outage, longest, step) == 0 || run.LeastTTL(outage, longest, step) == 0 {
 		speed := fmt.Sprintf("a node timeout of %v", library.NodeTimeout)
@@ -218,6 +218,9 @@ func (s *settings) infeasible() error {
 		}
 		return exit.Errorf(exit.Usage, "-crash-wait %s is too short for any TTL (a multiple of %v) with -grace %s and %s: raise -crash-wait",
 			short(s.crashWait), step, short(s.grace), speed)
+	}
+	if s.crashWait >= redlock.MaxTTL {
+		return exit.Errorf(exit.Usage, "no TTL up to the limit of %s survives -outage %s: lower -outage to %s", short(longest), short(s.outage), short(outage))
 	}
 	return exit.Errorf(exit.Usage, "no TTL up to -crash-wait %s survives -outage %s: raise -crash-wait, or lower -outage to %s",
 		short(s.crashWait), short(s.outage), short(outage))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
 	"github.com/quorumlock/redlock/internal/duration"
 )
 
@@ -36,6 +37,18 @@ func parseSpan(text string) (span, error) {
 }
 
 func (s span) String() string { return s.usual.String() + "/" + s.most.String() }
+
+// parsePeriod accepts the periods of "redlock once", and any other duration. A month counts as 28 days.
+func parsePeriod(text string) (time.Duration, error) {
+	if length, err := calendar.ParseLength(text); err == nil {
+		return length.Shortest(), nil
+	}
+	d, err := duration.Parse(text)
+	if err != nil {
+		return 0, fmt.Errorf("%w; hour, day, week and month are also accepted", err)
+	}
+	return d, nil
+}
 
 // percent is a fraction between 0 and 1, written as a percentage such as 0.1%.
 type percent float64
