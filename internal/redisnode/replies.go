@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -46,7 +47,7 @@ func (s *sender) explain(err error) error {
 	return node.ConfigError(err)
 }
 
-// hint adds the likely cause to err, if that is a mistake in the address.
+// hint adds the likely cause to err, if that is a mistake in the address or the key prefix.
 func (s *sender) hint(err error) error {
 	switch {
 	case (IsRefusedLogin(err) || IsDenied(err)) && CheckUser(s.options) != nil:
@@ -56,8 +57,23 @@ func (s *sender) hint(err error) error {
 	case hasReply(err, []string{notACluster}):
 		return fmt.Errorf("%w (remove ?cluster=true)", err)
 	default:
-		return err
+		return WithPrefixHint(err)
 	}
+}
+
+// deniedKey matches every wording of a denial that is about a key rather than a command or a channel.
+var deniedKey = regexp.MustCompile(`access .*\bkeys?\b`)
+
+// IsKeyDenied reports whether err says that the user may not access a key.
+func IsKeyDenied(err error) bool { return IsDenied(err) && deniedKey.MatchString(err.Error()) }
+
+// WithPrefixHint names the key prefix as the likely cause if the ACL has denied a key. It returns any
+// other error unchanged.
+func WithPrefixHint(err error) error {
+	if IsKeyDenied(err) {
+		return fmt.Errorf("%w (check -prefix or Options.KeyPrefix)", err)
+	}
+	return err
 }
 
 // configReplies are the prefixes of permanent errors, which last until the server or the client is

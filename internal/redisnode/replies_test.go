@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -40,6 +41,24 @@ func TestConfigurationErrorsAreMarked(t *testing.T) {
 		s.options.CredentialsProviderContext = provider
 		if errors.Is(s.explain(err), node.ErrConfig) != want.withProvider {
 			t.Errorf("%s: with a credentials provider a configuration error: %v", reply, !want.withProvider)
+		}
+	}
+}
+
+func TestOnlyADeniedKeyIsBlamedOnThePrefix(t *testing.T) {
+	for reply, want := range map[string]bool{
+		"NOPERM this user has no permissions to access one of the keys used as arguments":                            true,
+		"NOPERM No permissions to access a key":                                                                      true,
+		"NOPERM User locks has no permissions to access the 'job' key":                                               true,
+		"ERR ACL failure in script: No permissions to access a key":                                                  true,
+		"ERR The user executing the script can't access at least one of the keys mentioned in the command arguments": true,
+		"NOPERM User key has no permissions to run the 'set' command":                                                false,
+		"NOPERM No permissions to access a channel":                                                                  false,
+		"ERR Script attempted to access a non local key in a cluster node":                                           false,
+	} {
+		s := &sender{options: &redis.Options{}}
+		if got := s.explain(errors.New(reply)).Error(); strings.Contains(got, "-prefix") != want {
+			t.Errorf("%s: names the prefix: %v", got, !want)
 		}
 	}
 }

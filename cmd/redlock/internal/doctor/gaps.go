@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // A gap records why a fact could not be read.
@@ -85,6 +86,9 @@ func (m *master) explain(fact string) (finding, bool) {
 	x := finding{ID: "unread", Level: unknown, See: "Errors and alerts",
 		Fix: "Check the connection and the credentials of -doctor-user, then run doctor again."}
 	switch {
+	case redisnode.IsKeyDenied(g.err):
+		x.Text, x.See = "the user may not read the keys of this -prefix", "An ACL"
+		x.Fix = "Pass the -prefix of your clients. If it is correct, grant the user access to its keys."
 	case isDenial(g.err):
 		x.Text, x.See = "the user lacks the permission "+g.right, "An ACL"
 		x.Fix = "Grant the permission, or pass a user that has it with -doctor-user. " +

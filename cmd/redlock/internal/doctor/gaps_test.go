@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -92,4 +94,30 @@ func TestErrorRepliesLosePasswords(t *testing.T) {
 	m := &master{passwords: []string{"", "hunter2"}}
 	assert.Equal(t, "ERR unknown command 'auth'", m.errorText(reply("ERR unknown command 'auth', with args beginning with: 'doctor' 'hunt")))
 	assert.Equal(t, "ERR bad password ***", m.errorText(reply("ERR bad password hunter2")))
+}
+
+// A wrong prefix is likelier than a wrong ACL, and granting the missing pattern would hide it.
+func TestADeniedKeyIsBlamedOnThePrefix(t *testing.T) {
+	f := healthy(3)
+	withhold(f.masters[0], "counters", reply("NOPERM No permissions to access a key"))
+	f.masters[1].denied = map[string]string{"~*": toLock}
+
+	found := judge(f)
+	require.Equal(t, "fail rights, unknown unread", summary(found))
+	for _, x := range found {
+		assert.Contains(t, x.Text, "-prefix")
+	}
+}
+
+func TestTheAdviceToEnableTheAOFKeepsTheData(t *testing.T) {
+	for _, guard := range []time.Duration{0, time.Minute} {
+		f := healthy(3)
+		f.guard = guard
+		f.masters[0].facts["aof_enabled"] = "0"
+
+		found := judge(f)
+		i := slices.IndexFunc(found, func(x finding) bool { return strings.Contains(x.Fix, "Set appendonly yes") })
+		require.GreaterOrEqual(t, i, 0, summary(found))
+		assert.Contains(t, found[i].Fix, "CONFIG SET appendonly yes before")
+	}
 }

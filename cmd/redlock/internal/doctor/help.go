@@ -94,13 +94,14 @@ NODE ERRORS:
       Check the user name and the password. A user that was created with
       ACL SETUSER is gone after a restart.
    NOPERM; ACL failure in script; The user executing the script can't
-      The ACL lacks a command or the key pattern.
+      The ACL lacks a command, or -prefix does not match its key pattern.
    the restart guard needs INFO server
       Grant +info|server. The reply must have run_id and uptime_in_seconds.
    same server as
       Two addresses reach one server. Correct the list on every client.
    foreign (value ...)
-      Another program uses the key. Set a prefix.
+      Another program uses the key. Set a prefix on all clients at once.
+      That hides the records of "once", so give scheduled jobs a -since.
    OOM
       Add memory. Held locks can still be extended and released.
    LOADING

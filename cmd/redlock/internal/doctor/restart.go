@@ -14,6 +14,10 @@ import (
 // useGuard is the advice to enable the restart guard, which several findings share.
 const useGuard = "set -restart-guard (Options.RestartGuard) to the longest TTL on every client"
 
+// enableAOFFirst accompanies the advice to set appendonly. Redis ignores its snapshot if it starts with
+// that setting and finds no append-only file.
+const enableAOFFirst = "Run CONFIG SET appendonly yes before you change the configuration file, or the node restarts empty."
+
 func isGuarded(f *fleet) bool   { return f.guard > 0 }
 func isUnguarded(f *fleet) bool { return f.guard == 0 }
 

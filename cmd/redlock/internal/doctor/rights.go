@@ -114,10 +114,16 @@ func disabledCommands(_ *fleet, m *master) (level, text string) {
 }
 
 func mayLock(_ *fleet, m *master) (level, text string) {
-	if missing := m.lacking(toLock); missing != "" {
-		return fail, "the lock user lacks permissions that locks need: " + missing
+	missing := m.lacking(toLock)
+	if missing == "" {
+		return "", ""
 	}
-	return "", ""
+
+	text = "the lock user lacks permissions that locks need: " + missing
+	if strings.Contains(missing, "~") { // a key pattern
+		text += " (first check that -prefix is that of your clients)"
+	}
+	return fail, text
 }
 
 func mayQueue(_ *fleet, m *master) (level, text string) {
