@@ -27,6 +27,7 @@ func NewPlainClient(opt *redis.Options, dialTimeout, commandTimeout time.Duratio
 	o.ContextTimeoutEnabled = true
 	o.ReadBufferSize = 0 // the default, which suits long replies
 	o.PoolSize = plainPoolSize
+	o.Limiter = opt.Limiter
 	return redis.NewClient(o)
 }
 

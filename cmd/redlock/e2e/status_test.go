@@ -86,7 +86,7 @@ func TestStatusMonitorsRealJobsAndServers(t *testing.T) {
 		// and double it only if the other nodes miss it too.
 		var c *call
 		for timeout, status := time.Second, 69; status == 69 && timeout < limit; timeout *= 2 {
-			c = d.in(t).command("status success long -node-timeout", timeout.String())
+			c = d.in(t).command("status success long -node-timeout 1s -connect-timeout", timeout.String())
 			status = c.run()
 		}
 		assert.Zero(t, c.end())
