@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -206,9 +207,18 @@ func (r *run) step() bool {
 	case r.Leftovers == Kill:
 		r.stop(ByItself)
 		return false
+	case slices.ContainsFunc(r.processes(), isOrphanedGuard):
+		// A nested redlock has died. Its job is a part of this command, and its guard exits as soon as
+		// it has stopped that job.
+		return false
 	default:
 		return !r.terminating || len(r.members()) == 0
 	}
+}
+
+// isOrphanedGuard reports whether p is a guard that this process has adopted.
+func isOrphanedGuard(p Process) bool {
+	return p.parent == os.Getpid() && strings.HasPrefix(p.Command, guardName+" ")
 }
 
 // nextPoll returns how long the guard may sleep before it calls step again.

@@ -70,7 +70,8 @@ type Process struct {
 	Pid     int    `json:"pid"`
 	Command string `json:"cmd"`
 
-	group int
+	group  int
+	parent int // 0 if the OS does not report it
 }
 
 // ErrNoGuard means that the guard process died. The command's processes are then killed.
