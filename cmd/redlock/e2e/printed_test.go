@@ -31,7 +31,7 @@ func (o operator) run(want int, line, name string, args ...string) string {
 	return c.output() + c.errors()
 }
 
-var commandLine = regexp.MustCompile(`(?m)^ *redlock (unlock|status|forget|repair) .*`)
+var commandLine = regexp.MustCompile(`(?m)^ *redlock (unlock|status|repair) .*`)
 
 // paste runs the last command line in text, and returns all of its output. The environment has no
 // usable nodes and no prefix. The flags stand for what the operator would type at a prompt.
@@ -90,10 +90,25 @@ func TestEveryPrintedCommandWorksAsPasted(t *testing.T) {
 		o.paste(0, doctor.output())
 		assert.Equal(t, len(o.masters), o.masters.holds(t, o.prefix+o.record(0)))
 
-		// The command of forget deletes the job.
-		o.paste(0, o.run(64, "forget", job))
+		// Forget prints the flags that delete the job.
+		_, flags, _ := strings.Cut(o.run(64, "forget", job), "repeat this command with ")
+		o.run(0, "forget "+flags, job)
 		assert.Contains(t, o.run(1, "status", ""), "no job has a record")
 	}
+}
+
+// The operator has exported the nodes of production, and overrides them for one command.
+func TestAPrintedCommandReachesTheNodesOfTheCommandThatPrintedIt(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip(err)
+	}
+	production, staging := startDaily(t), startDaily(t)
+	production.run(0, "skip -reason holiday -for next "+production.schedule(), "job")
+	printed := staging.run(0, "skip -reason holiday -for next "+staging.schedule(), "job").output()
+
+	production.run(0, "", recipe.Args(t, "bash", commandLine.FindString(printed))...)
+	assert.Zero(t, staging.masters.holds(t, "job#done:"+staging.id(1)))
+	assert.Positive(t, production.masters.holds(t, "job#done:"+production.id(1)))
 }
 
 func TestAPrintedCommandHasNoPasswordAndAsksForTheNodes(t *testing.T) {

@@ -96,7 +96,7 @@ func TestEveryCommandWorksOnRedisConf(t *testing.T) {
 	undo := commandLine.FindString(h.run(0, "redlock skip -for next -reason holiday job"))
 	assert.Contains(t, h.run(0, "redlock status job"), "holiday")
 	assert.Contains(t, undo, "redlock unlock")
-	h.run(0, undo)
+	h.run(0, strings.ReplaceAll(undo, h.root, "")) // run relocates the path of the nodes file again
 	assert.NotContains(t, h.run(0, "redlock status job"), "holiday")
 
 	require.NoError(t, h.admin(h.masters[0]).FlushAll(t.Context()).Err())

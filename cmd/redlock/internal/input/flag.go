@@ -67,7 +67,7 @@ func Repeated(s Spec, convert func(from Source, values []string) error) *Flag {
 func Parse(c *cli.Command) (err error) {
 	for _, flag := range c.Flags {
 		if f, ok := flag.(*Flag); ok && f.IsSet() {
-			err = cmp.Or(err, f.convert(f.lookup()))
+			err = cmp.Or(err, f.convert(f.Lookup()))
 		}
 	}
 	return err
@@ -77,7 +77,7 @@ func Parse(c *cli.Command) (err error) {
 func Lookup(c *cli.Command, name string) (Source, []string) {
 	for _, flag := range c.Flags {
 		if f, ok := flag.(*Flag); ok && f.Name == name {
-			return f.lookup()
+			return f.Lookup()
 		}
 	}
 	return Source{}, nil
@@ -94,9 +94,9 @@ func CheckSwitches(c *cli.Command) error {
 	return nil
 }
 
-// lookup returns the values from the command line or, if there are none, from the environment.
+// Lookup returns the values from the command line or, if there are none, from the environment.
 // An empty variable counts as unset, even if a CRLF file has left a carriage return in it.
-func (f *Flag) lookup() (Source, []string) {
+func (f *Flag) Lookup() (Source, []string) {
 	if len(f.given) > 0 {
 		return Source{Name: "-" + f.Name, Flag: true}, f.given
 	}
@@ -112,12 +112,9 @@ func (f *Flag) Set(_, value string) error {
 	return nil
 }
 
-// Given returns the values on the command line.
-func (f *Flag) Given() []string { return f.given }
-
 // IsSet reports whether the command line or the environment has a value.
 func (f *Flag) IsSet() bool {
-	_, values := f.lookup()
+	_, values := f.Lookup()
 	return len(values) > 0
 }
 

@@ -13,9 +13,10 @@ import (
 // Every message that suggests a command line builds it here. The name may be empty, and the flags
 // must already be quoted for the shell.
 //
-// The result repeats the connection flags of this invocation, without any password. It omits
-// settings from the environment except the prefix, because a command without the prefix would
-// succeed and do nothing.
+// The result repeats the connection settings of this invocation as flags, because the shell into
+// which it is pasted may have the variables of another installation. It has no password, so it leaves
+// a REDLOCK_NODES with passwords to that shell. A command that deletes something must therefore
+// name the value that it deletes, which no other installation has.
 func (s *Settings) CommandLine(command, name string, flags ...string) string {
 	words := []string{"redlock", command}
 	looksLikeFlag := strings.HasPrefix(strings.TrimSpace(name), "-") // the flag parser ignores leading space
@@ -31,20 +32,23 @@ func (s *Settings) CommandLine(command, name string, flags ...string) string {
 }
 
 func (s *Settings) connectionWords() (words []string) {
-	hasPrefix := false
 	for _, f := range s.connection {
-		values := f.Given()
-		if slices.ContainsFunc(values, func(value string) bool { return s.cannotRepeat(f.Name, value) }) {
+		from, values := f.Lookup()
+		namesNodes := f.Name == "nodes" || f.Name == "nodes-file"
+		cannotRepeat := slices.ContainsFunc(values, func(value string) bool { return s.cannotRepeat(f.Name, value) })
+
+		switch {
+		case namesNodes && from != s.nodeSource().Source:
+			// The other setting overrides this one.
+		case cannotRepeat && from.Flag:
 			words = append(words, "-"+f.Name, placeholder(f.Name))
-			continue
+		case cannotRepeat:
+			// The shell probably has the variable too, and ps would show the value of a flag.
+		default:
+			for _, value := range values {
+				words = append(words, "-"+f.Name, display.ShellWord(value))
+			}
 		}
-		for _, value := range values {
-			words = append(words, "-"+f.Name, display.ShellWord(value))
-			hasPrefix = hasPrefix || f.Name == "prefix"
-		}
-	}
-	if s.Prefix != "" && !hasPrefix {
-		words = append(words, "-prefix", display.ShellWord(s.Prefix))
 	}
 	return words
 }

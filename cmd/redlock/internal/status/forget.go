@@ -123,12 +123,15 @@ func (f *forgetting) forget(ctx context.Context) error {
 
 // confirm returns an error unless the flags allow the deletion. Deleting any period in inUse
 // needs -force.
+//
+// The errors suggest flags instead of a command line. Only a name identifies the job, so a pasted
+// command could delete the records of another installation.
 func (f *forgetting) confirm(inUse inventory) error {
 	if len(inUse) == 0 {
 		if f.yes {
 			return nil
 		}
-		return exit.Errorf(exit.Usage, "nothing was deleted. To delete these keys, run:\n%s", f.CommandLine("forget", f.name, "-yes"))
+		return exit.Errorf(exit.Usage, "nothing was deleted. To delete these keys, repeat this command with -yes")
 	}
 	var undone []string
 	for _, p := range inUse {
@@ -140,7 +143,7 @@ func (f *forgetting) confirm(inUse inventory) error {
 		return err
 	}
 	return exit.Errorf(exit.Usage, "nothing was deleted. The job may still be installed, and could then run for %s.\n"+
-		"Once you have removed the job from every host, run:\n%s", list, f.CommandLine("forget", f.name, "-yes", "-force"))
+		"Once you have removed the job from every host, repeat this command with -yes -force", list)
 }
 
 // deleteKeys deletes the records and attempts under the names from every node.

@@ -121,3 +121,18 @@ func TestForgetRejectsWhatIsNotOneJob(t *testing.T) {
 	}
 	require.Empty(t, slices.Concat(allKeys(d)...))
 }
+
+// A command line could be pasted into a shell that has the nodes of another installation.
+func TestForgetNamesTheMissingFlagsInsteadOfACommand(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	storeOldRun(d, d.Nodes, "retired", 5)
+	d.Succeed(fleettest.Call{Job: "installed"})
+
+	for job, flags := range map[string]string{"retired": "-yes", "installed": "-yes -force"} {
+		said := d.Run(64, "forget", job)
+		assert.NotContains(t, said.Stdout+said.Stderr, "redlock forget")
+		assert.Contains(t, said.Stderr, "repeat this command with "+flags+"\n")
+		assert.Contains(t, d.Run(0, "forget "+flags, job).Stdout, "Keys deleted")
+	}
+}
