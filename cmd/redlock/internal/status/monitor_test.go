@@ -3,7 +3,9 @@
 package status_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -161,4 +163,83 @@ func TestTooManyNodesAreAUsageError(t *testing.T) {
 		assert.Equal(t, 64, status, command)
 		assert.Contains(t, errs, "too many nodes", command)
 	}
+}
+
+func TestAMonitorWithAnotherScheduleNamesTheFlagsOfTheJob(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	ownFlags := fmt.Sprintf("-period 24h0m0s -tz UTC -offset %v", d.Calendar.Offset)
+
+	for _, other := range []string{
+		fmt.Sprintf("-period day -offset %v", d.Calendar.Offset+time.Hour),
+		d.Schedule() + " -tz Europe/Berlin",
+	} {
+		for _, quiet := range []string{"", "-q "} {
+			assert.Regexp(t, "^redlock: warning: job: .* pass "+ownFlags+"\n$", d.Run(0, "status "+quiet+other, "job").Stderr)
+		}
+	}
+	for _, same := range []string{"", ownFlags, d.Schedule() + " -tz Etc/UTC", d.Schedule() + " -since " + d.ID(-3)} {
+		assert.Empty(t, d.Run(0, "status "+same, "job").Stderr, same)
+	}
+}
+
+func TestAMonitorWithAnotherLengthNamesTheFlagsOfTheJob(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	everyOtherDay := period.Calendar{Length: 2 * period.Day, Zone: time.UTC}
+	d.Succeed(fleettest.Call{Job: "job", Calendar: everyOtherDay, For: d.Began.AddDate(0, 0, -5).Format(time.RFC3339)})
+	assert.Contains(t, d.Run(1, "status -q "+d.Schedule(), "job").Stderr, "pass -period 48h0m0s -tz UTC -offset 0s\n")
+}
+
+// Another offset changes the IDs of hours, so the monitor cannot find the job's schedule.
+func TestAMonitorThatFindsNoRunSuspectsItsFlags(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job", Calendar: period.Calendar{Length: period.Hour, Zone: time.UTC}})
+	for _, within := range []string{"", "-within 1ms"} {
+		said := d.Run(1, "status -q -period hour -offset 30m "+within, "job").Stderr
+		assert.Equal(t, 1, strings.Count(said, "check the name, -prefix, the schedule"), said)
+	}
+}
+
+func TestTheWarningAboutAChangedScheduleEndsWithTheNextRun(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	former := d.Calendar
+	former.Offset += time.Hour
+	d.Succeed(fleettest.Call{Job: "job", Calendar: former, For: d.ID(-1)})
+	assert.Contains(t, d.Run(0, "status -q "+d.Schedule(), "job").Stderr, "another schedule")
+
+	d.AwaitNextMillisecond()
+	d.Succeed(fleettest.Call{Job: "job"})
+	assert.Empty(t, d.Run(0, "status -q "+d.Schedule(), "job").Stderr)
+}
+
+func TestJSONIsPrintedWithQuiet(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job", For: d.ID(-5)})
+	d.Succeed(fleettest.Call{Job: "job"})
+	assert.Equal(t, d.Status(0, "", "job").Jobs, d.Status(0, "-q", "job").Jobs)
+	assert.JSONEq(t, d.Run(0, "inspect -json lock").Stdout, d.Run(0, "inspect -q -json lock").Stdout)
+}
+
+func TestJSONListsTheNodesInAnOutage(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	d.Nodes[0].Stop()
+	d.Nodes[1].Stop()
+
+	said := d.Run(69, "status -json")
+	var report struct {
+		Jobs  []fleettest.JobStatus
+		Nodes []fleettest.NodeStatus
+	}
+	require.NoError(t, json.Unmarshal([]byte(said.Stdout), &report))
+	assert.Equal(t, []fleettest.JobStatus{}, report.Jobs)
+	require.Len(t, report.Nodes, 3)
+	assert.Equal(t, []bool{false, false, true}, []bool{report.Nodes[0].Up, report.Nodes[1].Up, report.Nodes[2].Up})
+	assert.NotContains(t, said.Stderr, "no job has a record")
 }

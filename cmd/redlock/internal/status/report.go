@@ -56,7 +56,7 @@ type jobReport struct {
 
 	decisive periodReport // the period on which Health is based
 	denied   bool         // Health is unknown because the nodes reject the credentials or the reads
-	warning  string       // a problem of the command line, or ""
+	warnings []string     // the problems of the command line
 }
 
 // A periodReport is a [history.Entry] with its times in the job's zone.
@@ -159,8 +159,8 @@ func (r report) printWarnings(out io.Writer) {
 		}
 	}
 	for _, j := range r.Jobs {
-		if j.warning != "" {
-			fmt.Fprintf(out, "redlock: warning: %s: %s\n", display.Text(j.Name), j.warning)
+		for _, warning := range j.warnings {
+			fmt.Fprintf(out, "redlock: warning: %s: %s\n", display.Text(j.Name), warning)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package status_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -198,4 +199,79 @@ func TestAFutureSkipDoesNotHideTheCurrentRecordInInspect(t *testing.T) {
 		assert.Regexp(t, "job#done:"+d.ID(0)+" +failed", table)
 		assert.Contains(t, table, "job#done:"+d.ID(2))
 	}
+}
+
+func TestSkipWarnsIfTheJobHasNeverRun(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	skip := func(flags, job string, day int) string {
+		return d.Run(0, "skip -reason holiday "+flags, "-for", d.ID(day), job).Stderr
+	}
+
+	const warning = `warning: no run of "settel" is on record`
+	assert.Contains(t, skip(d.Schedule(), "settel", 1), warning)
+	assert.Contains(t, skip("-q", "settel", 2), warning, "an earlier skip is not a run")
+
+	d.Fail(fleettest.Call{Job: "settle", For: d.ID(-1)})
+	d.Succeed(fleettest.Call{Job: "between", For: d.ID(-3)})
+	d.Nodes[0].Set("older#done:2025-06-28", fleettest.OldPeriodRecord)
+	assert.Empty(t, skip("", "settle", 1))
+	assert.Empty(t, skip(d.Schedule(), "older", 1))
+	assert.Empty(t, skip(d.Schedule()+" -tz Europe/Berlin", "older", 2), "the flags of the first skip can be corrected")
+	for _, day := range []int{-4, -2, 1} { // in the end, its oldest and newest periods are skips
+		assert.Empty(t, skip("", "between", day))
+	}
+}
+
+func TestTheUndoOfASkipSaysThatItHasDeletedTheRecord(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	name := "job#done:" + d.ID(1)
+	undo := func(flags string) string {
+		d.Run(0, "skip -reason holiday -for next job")
+		value := slices.Max(d.Values(name)) // a node may lack the record
+		return d.Run(0, "unlock -log none -yes -reason test "+flags, "-token", value, name).Stdout
+	}
+
+	text := undo("")
+	assert.Contains(t, text, ": deleted\n")
+	assert.NotContains(t, text, "taken")
+	assert.Contains(t, undo("-json"), `"taken"`, "the JSON format does not change")
+}
+
+func TestUnlockSaysThatTheJobRunsAgainWithoutItsRecord(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	d.Run(0, "inspect -q job") // the record does not block the lock
+
+	name := "job#done:" + d.ID(0)
+	assert.Contains(t, d.Run(64, "unlock", name).Stderr, "A record blocks no lock. To delete it, so that the job can run again")
+	said := d.Run(0, "unlock -log none -yes -reason test -token", slices.Max(d.Values(name)), name)
+	assert.Contains(t, said.Stderr, "Without this record, the job runs again")
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+}
+
+// Unlock asks for the repetition if a node is down, and the job may have run again meanwhile.
+func TestARepeatedUnlockDoesNotSuggestDeletingTheRecordOfTheNextRun(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	name := "job#done:" + d.ID(0)
+	first := slices.Max(d.Values(name))
+	unlock := func() string { return d.Run(0, "unlock -log none -yes -reason rerun -token", first, name).Stderr }
+
+	d.Nodes[2].Down()
+	assert.Contains(t, unlock(), "rerun unlock")
+	d.Succeed(fleettest.Call{Job: "job"})
+	d.Nodes[2].Up()
+
+	for range 2 { // the second time, no node has the first record
+		said := unlock()
+		assert.Contains(t, said, "The record of another run or skip was kept")
+		assert.NotContains(t, said, "redlock unlock")
+		assert.NotContains(t, said, "lock is not free")
+	}
+	assert.False(t, d.Try(fleettest.Call{Job: "job"}))
 }

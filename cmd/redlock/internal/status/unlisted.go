@@ -21,15 +21,19 @@ const futurePeriods = 10
 // j.Calendar, so its cost does not depend on what else the nodes store.
 //
 // If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. Before Since,
-// hosts store an attempt under the first period that is due.
+// hosts store an attempt under the first period that is due. It also sets j.stored from them.
 func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
-	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length, seen: map[string]record.Attempt{}}
+	attempts := &attemptWatcher{Reader: j.Nodes, seen: map[string]record.Attempt{}}
 	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
 
 	future, futureErr := readFuture(ctx, watched, now)
 	past, err := watched.Recent(ctx, now, n)
+
+	current := j.Calendar.At(now)
+	j.stored = attempts.latest(current).Schedule
 	if j.Calendar.Since.IsZero() {
-		j.Calendar.Since = attempts.latest(j.Calendar.At(now)).Schedule.Since()
+		attempts.dropOtherLengths(j.Calendar.Length)
+		j.Calendar.Since = attempts.latest(current).Schedule.Since()
 		past = j.OmitNeverDue(past)
 	}
 	return append(future, past...), cmp.Or(err, futureErr)
@@ -58,7 +62,6 @@ func readFuture(ctx context.Context, j history.Job, now time.Time) (future []his
 // An attemptWatcher is a Reader that remembers the attempts among the values that it reads.
 type attemptWatcher struct {
 	record.Reader
-	length period.Length // attempts with another length belong to another schedule
 
 	mu   sync.Mutex
 	seen map[string]record.Attempt // by period ID; guarded by mu while reads are in progress
@@ -66,13 +69,18 @@ type attemptWatcher struct {
 
 func (w *attemptWatcher) Read(ctx context.Context, name string) (nodeset.Complete, error) {
 	replies, err := w.Reader.Read(ctx, name)
-	if a := record.Judge(name, replies, time.Now()).Attempt; a.Schedule.Length() == w.length {
+	if a := record.Judge(name, replies, time.Now()).Attempt; a.Result != "" {
 		_, id := record.Split(name)
 		w.mu.Lock()
 		w.seen[id] = a
 		w.mu.Unlock()
 	}
 	return replies, err
+}
+
+// dropOtherLengths forgets the attempts of schedules with another length, whose IDs can be the same.
+func (w *attemptWatcher) dropOtherLengths(length period.Length) {
+	maps.DeleteFunc(w.seen, func(_ string, a record.Attempt) bool { return a.Schedule.Length() != length })
 }
 
 // latest returns the attempt that started last, or the zero Attempt. Like [job.latestAttempt], it
