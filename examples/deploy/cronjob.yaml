@@ -12,6 +12,7 @@ spec:
     spec:
       # The retries of a job that fails at once last about ten minutes. To retry later on that day,
       # run: kubectl create job --from=cronjob/settle retry
+      # Do not do that after exit status 73; see below.
       backoffLimit: 6
       podFailurePolicy:
         rules: # the first match applies, and an evicted pod can also exit with 73

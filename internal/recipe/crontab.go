@@ -46,12 +46,35 @@ func ParseCrontab(t *testing.T, text string) Crontab {
 	return c
 }
 
-// CommonSchedules returns the entries under that heading of docs/once.md, with the variables that
+const oncePage = "docs/once.md"
+
+// scheduleHeading matches the heading of a subsection that has a code block.
+var scheduleHeading = regexp.MustCompile("(?m)^### (.*)\n(?:[^#\n].*\n|\n)*?```")
+
+// CommonSchedules returns all entries under that heading of docs/once.md, with the variables that
 // they need.
 func CommonSchedules(t *testing.T) Crontab {
 	t.Helper()
-	const page = "docs/once.md"
-	c := ParseCrontab(t, Code(t, page, "Common schedules"))
-	c.Env = ParseCrontab(t, Code(t, page, "From cron")).Env
+	_, section, _ := strings.Cut(File(t, oncePage), "\n## Common schedules\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+
+	var headings []string
+	for _, match := range scheduleHeading.FindAllStringSubmatch(section, -1) {
+		headings = append(headings, match[1])
+	}
+	require.NotEmpty(t, headings, "%s has no common schedules", oncePage)
+	return Schedules(t, headings...)
+}
+
+// Schedules is like [CommonSchedules], but returns only the entries under the given headings.
+func Schedules(t *testing.T, headings ...string) Crontab {
+	t.Helper()
+	var code strings.Builder
+	for _, heading := range headings {
+		code.WriteString(Code(t, oncePage, heading))
+	}
+
+	c := ParseCrontab(t, code.String())
+	c.Env = ParseCrontab(t, Code(t, oncePage, "From cron")).Env
 	return c
 }

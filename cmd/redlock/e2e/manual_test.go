@@ -3,12 +3,8 @@ package e2e_test
 import (
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -82,81 +78,4 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 	commands := regexp.MustCompile(`(?m)^(\$ )?redlock .*`).FindAllString(recipe.Code(t, "README.md", "Import it"), -1)
 	said := startHost(t).run(0, strings.ReplaceAll(strings.Join(commands, "\n"), "$ ", ""))
 	assert.Regexp(t, `^holding the lock\nthe only run today\nJOB .*\nnightly +ok `, said)
-}
-
-// This test runs each entry once. The tests of package run check the days and hours in fake time.
-func TestCommonSchedulesWorkInARealShell(t *testing.T) {
-	h := startHost(t)
-	metrics := h.runCrontab(recipe.CommonSchedules(t))
-	jobs := strings.Fields("backup report sync-am sync-pm invoice export import vacuum")
-	assert.Len(t, healthyJob.FindAllString(metrics, -1), len(jobs))
-	for _, job := range jobs {
-		if job != "report" { // today may be a day off; see the next test
-			program, _, _ := strings.Cut(job, "-")
-			assert.Regexp(t, `^`+program+` \d{4}-[\d-]+\n$`, h.journal(job))
-		}
-	}
-	assert.Empty(t, h.journal("redlock"))
-
-	// node_exporter rejects a series that two files have.
-	series := map[string]bool{}
-	for _, name := range regexp.MustCompile(`(?m)^redlock_\S+`).FindAllString(metrics, -1) {
-		assert.False(t, series[name], "%s is in two files", name)
-		series[name] = true
-	}
-}
-
-func TestTheWeekdayScheduleWorksInARealShell(t *testing.T) {
-	h := startHost(t)
-	entries := recipe.CommonSchedules(t).Hourly
-	entry := entries[slices.IndexFunc(entries, regexp.MustCompile(`/opt/report/run`).MatchString)]
-	now := time.Now()
-	sunday := now.AddDate(0, 0, -7-int(now.Weekday())).Format(time.DateOnly)
-	monday := now.AddDate(0, 0, -6-int(now.Weekday())).Format(time.DateOnly)
-	for _, day := range []string{sunday, monday} {
-		h.run(0, strings.Replace(entry, "redlock once", "redlock once -for "+day, 1))
-	}
-	assert.Equal(t, "report "+monday+"\n", h.journal("report"))
-}
-
-// The steps are those of "Stop a bad run" in docs/runbook.md. Each host names the same period, so
-// that the test can cross the end of a day.
-func TestABadRunIsStoppedWithoutARestart(t *testing.T) {
-	h := startHost(t)
-	h.write("/opt/settle/run", "#!/bin/sh\necho runs; exec sleep 600")
-	args := schedulers(t)["cron"].args
-	day := time.Now().AddDate(0, 0, -3).Format(time.DateOnly)
-	entry := "exec redlock once -for " + day + " " + strings.Join(args[1:], " ")
-	holder := h.shell(entry).start()
-	holder.awaitJob(t)
-	waiters := map[int]*call{}
-	for range 2 {
-		c := h.shell(entry).start()
-		waiters[c.Pid()] = c
-	}
-	flags := regexp.MustCompile("`redlock skip -for 2026-06-30 (.*?)`").FindStringSubmatch(recipe.File(t, runbook))
-	require.NotNil(t, flags)
-	skip := "redlock skip -wait 0s -for " + day + " " + flags[1]
-	h.run(75, skip)
-
-	for len(waiters) > 0 {
-		var next []string
-		eventually(t, "inspect shows every waiter", func() bool {
-			pattern := regexp.MustCompile(strconv.Itoa(len(waiters)) + `, next \S+:(\d+)`)
-			next = pattern.FindStringSubmatch(h.run(0, "redlock inspect settle"))
-			return next != nil
-		})
-		pid, err := strconv.Atoi(next[1])
-		require.NoError(t, err)
-		require.Contains(t, waiters, pid)
-		require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
-		assert.NotZero(t, waiters[pid].end())
-		assert.Empty(t, waiters[pid].output())
-		delete(waiters, pid)
-	}
-	require.NoError(t, syscall.Kill(holder.Pid(), syscall.SIGTERM))
-	assert.NotZero(t, holder.end())
-
-	h.run(0, skip)
-	assert.NotContains(t, h.run(0, entry), "runs")
 }

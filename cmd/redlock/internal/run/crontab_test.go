@@ -41,6 +41,9 @@ type installation struct {
 	// isDropped reports whether no host starts the named job at the current tick. It may be nil.
 	isDropped func(name string) bool
 
+	// mayBeHeld allows an entry to give up on a lock that is held. Any other failure fails the test.
+	mayBeHeld bool
+
 	mu   sync.Mutex
 	runs []programRun
 }
@@ -86,12 +89,16 @@ func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *install
 func (in *installation) tick(hosts *sync.WaitGroup) {
 	for _, args := range in.jobs {
 		for range cronHosts {
-			hosts.Go(func() { assert.NoError(in.t, in.redlock(args, ""), "%v: %q", time.Now(), args) })
+			hosts.Go(func() {
+				if err := in.redlock(args, ""); !in.mayBeHeld || exit.CodeOf(err) != exit.Held {
+					assert.NoError(in.t, err, "%v: %q", time.Now(), args)
+				}
+			})
 		}
 	}
 }
 
-// redlock runs "redlock once", or "redlock run" inside a job of the given period.
+// redlock runs "redlock once" or "redlock run". The period is that of the enclosing job, if any.
 func (in *installation) redlock(args []string, period string) error {
 	return runOnce(context.Background(), args, io.Discard, func(ctx context.Context, v *invocation) error {
 		if in.isDropped != nil && in.isDropped(v.name) {

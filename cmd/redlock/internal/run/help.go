@@ -116,8 +116,9 @@ LIMITS:
    highest priority where permitted, and "pkill redlock" does not match the
    guard.
 
-   On macOS and BSD, only the job's process group is stopped, and the
-   deadline follows the wall clock.`
+   If a nested redlock is killed, the enclosing lock is held until the nested
+   job has been stopped. That works only on Linux. On macOS and BSD, only the
+   job's process group is stopped, and the deadline follows the wall clock.`
 
 const onceHelp = `Runs JOB as redlock run does, unless it is recorded as done for the current
 period. A successful run writes that record. A late run or a retry counts for
@@ -167,6 +168,14 @@ PERIODS:
    period or -wait has ended. Keep the guard plus the job shorter than the
    period, or runs queue up and some exit with 75.
 
+   To keep two jobs from overlapping, put a shared lock around once:
+
+      redlock run -wait 55m database \
+         redlock once -period day -wait 2m vacuum /opt/vacuum
+
+   In the opposite order, losing the shared lock just after the job has
+   succeeded counts as a failure, and the job runs again.
+
    If the job calls redlock once for its own steps, with other lock names and
    the same -period, -tz and -offset, the steps use the job's period. They
    log a warning if that is not the current period. Unset REDLOCK_PERIOD
@@ -203,7 +212,8 @@ RECORDS:
    job runs again in the current period.
 
    To run a job again, remove its record: redlock unlock 'NAME#done:ID' for
-   -period, or redlock unlock 'NAME#done' for -keep.
+   -period, or redlock unlock 'NAME#done' for -keep. The next call on any
+   host then runs the job. An earlier period needs a call with -for.
 
 EXIT STATUS:
    0    the job succeeded, here or in a recorded run; -keep with -keep-failed

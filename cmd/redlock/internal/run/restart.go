@@ -36,7 +36,7 @@ func (v *invocation) explainRestarts(err error) error {
 		switch uptime := nodeset.NegativeUptime(n.Err); {
 		case uptime < 0:
 			nodes = append(nodes, fmt.Sprintf("%s has a negative uptime of %v, because its clock was set back", n.Node, uptime))
-			remedy = "restart the nodes whose uptime is negative"
+			remedy = "restart the nodes whose uptime is negative, one at a time and with redlock repair after each"
 		case !n.VotesAt.IsZero():
 			nodes = append(nodes, n.Node+" votes again at "+display.NotBefore(n.VotesAt))
 		case n.Vote.Failed():

@@ -94,4 +94,5 @@ func TestANegativeUptimeIsNamedInsteadOfARetryTime(t *testing.T) {
 	})
 	assert.ErrorContains(t, err, "a has a negative uptime of -1h0m0s")
 	assert.NotRegexp(t, "votes again|retry then", err.Error())
+	assert.ErrorContains(t, err, "one at a time and with redlock repair after each", "a restart can lose the records")
 }

@@ -5,6 +5,7 @@ package run
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/internal/recipe"
 )
 
-// An expectation is what the table "Common schedules" in docs/once.md says about one job.
+// An expectation is what the section "Common schedules" of docs/once.md says about one job.
 type expectation struct {
 	job, program string
 	hour         int // in Berlin
@@ -162,6 +163,58 @@ func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
 				}
 			}
 		})
+	})
+}
+
+// An installation may still have lines that take the shared lock inside "redlock once". They lock in
+// the opposite order, so only the short -wait of the current lines ends a deadlock.
+func TestSharedLocksWorkBesideLinesWithTheOppositeOrder(t *testing.T) {
+	crontab := recipe.Schedules(t, "No overlap")
+	for _, job := range []string{"import", "vacuum"} {
+		crontab.Hourly = append(crontab.Hourly, fmt.Sprintf(
+			"redlock once -period day -tz Europe/Berlin -offset 1h -wait 55m -timeout 4h -fail-interrupted %s "+
+				"redlock run -wait forever -fail-interrupted database /opt/%[1]s/run", job))
+	}
+
+	tick := inBerlin(t, time.April, 1).Add(time.Hour)
+	simulateCrontab(t, crontab, func(in *installation) {
+		in.mayBeHeld = true
+		in.runCron(tick, tick.Add(2*time.Hour), func() {})
+
+		require.Len(in.t, in.runs, 2)
+		assert.NotEqual(in.t, in.runs[0].program, in.runs[1].program)
+		in.assertNoOverlap("import", "vacuum")
+		longestDelay := 2 * cronHosts * (2*time.Minute + time.Second) // for each job and changed host
+		assert.WithinDuration(in.t, tick, in.runs[1].started, programTime+longestDelay)
+	})
+}
+
+func TestSinceKeepsTheMonthlyScheduleFromRunningWhenItIsInstalled(t *testing.T) {
+	advice := regexp.MustCompile("`(-period month -since 2026-07-01)`").FindStringSubmatch(recipe.File(t, "docs/once.md"))
+	require.NotNil(t, advice)
+	crontab := recipe.Schedules(t, "Monthly")
+	crontab.Hourly[0] = strings.Replace(crontab.Hourly[0], "-period month", advice[1], 1)
+	crontab.Minutely[0] = strings.Replace(crontab.Minutely[0], "-period month", advice[1], 1)
+
+	installed := inBerlin(t, time.June, 30).Add(20 * time.Hour)
+	simulateCrontab(t, crontab, func(in *installation) {
+		in.runCron(installed, installed.Add(15*time.Hour), func() {
+			assert.Equal(in.t, map[string]bool{"invoice": true}, in.health(), time.Now())
+		})
+		require.Len(in.t, in.runs, 1)
+		assert.Equal(in.t, "2026-07", in.runs[0].period)
+		assert.WithinDuration(in.t, installed.Add(10*time.Hour), in.runs[0].started, time.Minute)
+	})
+}
+
+// The manual moves a daily job from 17:00 to 09:00.
+func TestMovingADailyJobToAnEarlierHour(t *testing.T) {
+	const before, after = "-period day -offset 17h", "-period day -offset 9h"
+	simulate(t, func(c *cluster) {
+		require.True(c.t, c.at(january(1, "17:00:00"), before, fate{}).ran)
+		assert.False(c.t, c.at(january(1, "18:00:00"), after, fate{}).ran, "after the day's run")
+		assert.False(c.t, c.at(january(2, "12:00:00"), after+" -since 2026-01-03", fate{}).ran, "at noon, with -since")
+		assert.True(c.t, c.at(january(2, "12:01:00"), after, fate{}).ran, "at noon")
 	})
 }
 
