@@ -72,6 +72,10 @@ func (l *flawedLocker) TryAcquire(ctx context.Context, name string, ttl time.Dur
 	return lock, nil
 }
 
+// flawedNodeTimeout exceeds the delay of the scenario slow-replies. With an equal value, the scheduler
+// would decide whether a reply is in time.
+const flawedNodeTimeout = 25 * time.Millisecond
+
 // sendToAll sends a command to each node in turn, and counts the nodes that reply OK.
 func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int) {
 	request := fmt.Appendf(nil, "*%d\r\n", len(command))
@@ -85,7 +89,7 @@ func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int
 		if err != nil {
 			continue
 		}
-		timeout := time.AfterFunc(20*time.Millisecond, func() { _ = conn.Close() })
+		timeout := time.AfterFunc(flawedNodeTimeout, func() { _ = conn.Close() })
 		_, _ = conn.Write(request)
 		if reply, _ := bufio.NewReader(conn).ReadString('\n'); reply == "+OK\r\n" {
 			ok++
