@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/internal/recipe"
 )
 
@@ -36,71 +37,100 @@ func (h *host) signal(pid string, s syscall.Signal) {
 	require.NoError(h, syscall.Kill(id, s))
 }
 
-// stopBadRun follows "Stop a bad run" in the runbook, for a job whose own lock has the given number
-// of waiters. It returns another host's tick, which arrives during the procedure.
-func (h *host) stopBadRun(e entry, waiters int) (lateTick *call) {
+// stopBadRun follows "Stop a bad run" in the runbook, for a job whose own lock has the given waiters.
+// It calls meanwhile just before it stops the holder.
+func (h *host) stopBadRun(e entry, waiters []*call, meanwhile func()) {
 	h.Helper()
 	line := documentedSkip.FindStringSubmatch(recipe.File(h.T, runbook))
 	require.NotNil(h, line)
-	skip := h.shell(strings.Replace(line[1], "2026-06-30", e.period, 1) + " " + e.job).start()
+	command := strings.Replace(line[1], "2026-06-30", e.period, 1) + " " + e.job
+	h.run(75, strings.Replace(command, "-wait 10m", "-wait 0s", 1))
+	skip := h.shell(command).start()
 
-	for ; waiters > 0; waiters-- {
-		shown := h.awaitWaiters(e.job, waiters+1)
-		h.signal(shownWaiter.FindStringSubmatch(shown)[1], syscall.SIGTERM)
+	var pids []string
+	for _, waiter := range waiters {
+		pids = append(pids, strconv.Itoa(waiter.Pid()))
+	}
+	for left := len(waiters); left > 0; left-- {
+		next := shownWaiter.FindStringSubmatch(h.awaitWaiters(e.job, left+1))[1]
+		require.Contains(h, pids, next)
+		h.signal(next, syscall.SIGTERM)
 	}
 	shown := h.awaitWaiters(e.job, 1)
 	require.Contains(h, shown, "next operator")
 	assert.Contains(h, shown, "[period ")
 
-	lateTick = h.shell(e.command).start()
+	meanwhile()
 	h.signal(shownHolder.FindStringSubmatch(shown)[1], syscall.SIGTERM)
 	assert.Zero(h, skip.end())
 	assert.Contains(h, skip.output(), "No host will run "+e.job)
-	return lateTick
 }
 
-// hangs is a program that starts, and then runs until it is stopped.
-const hangs = "#!/bin/sh\necho runs; exec sleep 600"
+// startBadRun starts a job that runs until it is stopped, and returns its holder.
+func (h *host) startBadRun(e entry) *call {
+	h.Helper()
+	h.write(e.program, "#!/bin/sh\necho runs; exec sleep 600")
+	holder := h.shell(e.command).start()
+	holder.awaitJob(h.T)
+	return holder
+}
+
+// assertSkips checks that a tick succeeds without running its job.
+func assertSkips(t *testing.T, tick *call) {
+	t.Helper()
+	assert.Zero(t, tick.end())
+	assert.Empty(t, tick.output())
+}
 
 func TestABadRunIsStoppedWithoutARestart(t *testing.T) {
 	h := startHost(t)
 	bad := entriesOf(t, recipe.ParseCrontab(t, read(t, deploy+"crontab")))[0]
-	h.write(bad.program, hangs)
-	holder := h.shell(bad.command).start()
-	holder.awaitJob(t)
+	holder := h.startBadRun(bad)
 	waiters := []*call{h.shell(bad.command).start(), h.shell(bad.command).start()}
 	h.awaitWaiters(bad.job, len(waiters))
 
-	lateTick := h.stopBadRun(bad, len(waiters))
+	h.stopBadRun(bad, waiters, func() {})
 
 	assert.NotZero(t, holder.end())
 	for _, waiter := range waiters {
 		assert.NotZero(t, waiter.end())
 		assert.Empty(t, waiter.output())
 	}
-	assert.Zero(t, lateTick.end())
-	assert.Empty(t, lateTick.output())
+	assertSkips(t, h.shell(bad.command).start())
 }
 
-func TestStoppingABadRunUnderASharedLockLetsTheOtherJobRun(t *testing.T) {
+// This is a soak test because skip keeps its place only if it takes the lock within 1 s of the release.
+func TestSoakATickDoesNotRestartABadRunThatIsBeingStopped(t *testing.T) {
+	soak.Only(t)
+	h := startHost(t)
+	bad := entriesOf(t, recipe.ParseCrontab(t, read(t, deploy+"crontab")))[0]
+	holder := h.startBadRun(bad)
+
+	lateTick := h.shell(bad.command)
+	h.stopBadRun(bad, nil, func() { lateTick.start() })
+
+	assert.NotZero(t, holder.end())
+	assertSkips(t, lateTick)
+}
+
+// This is a soak test for the same reason as the previous test.
+func TestSoakStoppingABadRunUnderASharedLockLetsTheOtherJobRun(t *testing.T) {
+	soak.Only(t)
 	h := startHost(t)
 	entries := entriesOf(t, recipe.Schedules(t, "No overlap"))
 	bad, healthy := entries[0], entries[1]
-	h.write(bad.program, hangs)
-	holder := h.shell(bad.command).start()
-	holder.awaitJob(t)
+	holder := h.startBadRun(bad)
 	badWaiter := h.shell(bad.command).start()
 	h.awaitWaiters("database", 1)
 	healthyWaiter := h.shell(healthy.command).start()
 	h.awaitWaiters("database", 2)
 
-	lateTick := h.stopBadRun(bad, 0)
+	lateTick := h.shell(bad.command)
+	h.stopBadRun(bad, nil, func() { lateTick.start() })
 
 	assert.NotZero(t, holder.end())
-	for _, tick := range []*call{badWaiter, lateTick} {
-		assert.Zero(t, tick.end())
-		assert.Empty(t, tick.output())
-	}
+	assertSkips(t, badWaiter)
+	assertSkips(t, lateTick)
 	assert.Zero(t, healthyWaiter.end())
 	assert.Regexp(t, `^vacuum \S+\n$`, healthyWaiter.output())
 }

@@ -31,7 +31,7 @@ func TestSoakCommonSchedulesRunOnceInAnOutage(t *testing.T) {
 		// The first extension is due after 10 s, and a job that is still running is stopped after 24.4 s.
 		{from: 7, to: 25.5, jobEnds: []float64{8, 21, 24}},
 
-		// A job survives 14 s, even if they begin just before an extension.
+		// A job survives an outage of 14 s, even if it begins just before an extension.
 		{from: 10, to: 24, jobEnds: []float64{11, 23.5, 27}},
 		{from: 2, to: 16, jobEnds: []float64{3, 15, 18}},
 	} {
@@ -81,7 +81,8 @@ func (h *host) assertEntriesRunOnce(o pause, prefix string) {
 	require.NoError(h, h.masters[1].Resume())
 
 	for i := range scripts {
-		holders[i].end() // the status is 76 if a shared lock has ended after the job
+		// The status is 76 if a shared lock is lost while the job's success is being recorded.
+		assert.Contains(timing, []int{0, 76}, holders[i].end(), "%+v: %s", o, scripts[i])
 		assert.Contains(timing, holders[i].output(), "succeeds", "the job was stopped: %+v: %s", o, scripts[i])
 		assert.Zero(timing, waiters[i].end(), "%+v: %s", o, scripts[i])
 	}

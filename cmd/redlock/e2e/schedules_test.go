@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,12 +30,17 @@ var (
 	programOfJob = regexp.MustCompile(`/opt/\w+/run`)
 )
 
+// recentMonday returns a Monday that is 6 to 12 days ago.
+func recentMonday() time.Time {
+	now := time.Now().UTC()
+	return now.AddDate(0, 0, -6-int(now.Weekday()))
+}
+
 // entriesOf returns the job entries of a crontab, without the pipe to logger. Each of them runs for
 // a recent Monday, so that the job is due and the test can cross the end of a period.
 func entriesOf(t *testing.T, crontab recipe.Crontab) (entries []entry) {
 	t.Helper()
-	now := time.Now().UTC()
-	monday := now.AddDate(0, 0, -6-int(now.Weekday())).Format(time.DateOnly) + "T20:00:00Z"
+	monday := recentMonday().Format(time.DateOnly) + "T20:00:00Z"
 	for _, line := range crontab.Hourly {
 		parts := loggedEntry.FindStringSubmatch(line)
 		require.NotNil(t, parts, line)
@@ -74,15 +78,13 @@ func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 
 func TestTheWeekdayScheduleWorksInARealShell(t *testing.T) {
 	h := startHost(t)
-	entries := recipe.CommonSchedules(t).Hourly
-	entry := entries[slices.IndexFunc(entries, regexp.MustCompile(`/opt/report/run`).MatchString)]
-	now := time.Now()
-	sunday := now.AddDate(0, 0, -7-int(now.Weekday())).Format(time.DateOnly)
-	monday := now.AddDate(0, 0, -6-int(now.Weekday())).Format(time.DateOnly)
-	for _, day := range []string{sunday, monday} {
-		h.run(0, strings.Replace(entry, "redlock once", "redlock once -for "+day, 1))
+	entry := recipe.Schedules(t, "Weekdays").Hourly[0]
+	monday := recentMonday()
+	sunday := monday.AddDate(0, 0, -1)
+	for _, day := range []time.Time{sunday, monday} {
+		h.run(0, strings.Replace(entry, "redlock once", "redlock once -for "+day.Format(time.DateOnly), 1))
 	}
-	assert.Equal(t, "report "+monday+"\n", h.journal("report"))
+	assert.Equal(t, "report "+monday.Format(time.DateOnly)+"\n", h.journal("report"))
 }
 
 func TestCommonSchedulesPassTheFencingTokenToTheJob(t *testing.T) {
@@ -96,7 +98,7 @@ func TestCommonSchedulesPassTheFencingTokenToTheJob(t *testing.T) {
 
 func init() { reexec.Register("linger", linger) }
 
-// linger is a job that prints each SIGTERM. It exits when none has come for a while after the last.
+// linger is a job that prints each SIGTERM. It exits 100 ms after the last SIGTERM.
 func linger(string) int {
 	terminated := make(chan os.Signal, 16)
 	signal.Notify(terminated, syscall.SIGTERM)
