@@ -6,8 +6,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// A breaker is a [redis.Limiter] that fails all requests to a server once the server has not replied.
-// Otherwise a command with many requests would wait for a hung server again and again.
+// A breaker is a circuit breaker for one server, and implements [redis.Limiter]. After a timeout or a
+// network error, it fails all later requests, so that a hung server delays a command only once.
 type breaker struct {
 	mu      sync.Mutex
 	failure error // guarded by mu

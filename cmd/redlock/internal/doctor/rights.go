@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // The features that need permissions, as findings name them.
@@ -70,7 +71,7 @@ func (r *reader) note(right, use string, err error) {
 	switch text := err.Error(); {
 	case strings.Contains(text, "access") && strings.Contains(text, "channel"):
 		right = "&redlock:wake:*"
-	case strings.Contains(text, "access"):
+	case redisnode.IsKeyDenied(err):
 		right = "~" + r.prefix + "*"
 	}
 	if _, ok := r.denied[right]; !ok {

@@ -13,10 +13,10 @@ import (
 // Every message that suggests a command line builds it here. The name may be empty, and the flags
 // must already be quoted for the shell.
 //
-// The result repeats the connection settings of this invocation as flags, because the shell into
-// which it is pasted may have the variables of another installation. It has no password, so it leaves
-// a REDLOCK_NODES with passwords to that shell. A command that deletes something must therefore
-// name the value that it deletes, which no other installation has.
+// The result repeats the connection settings of this invocation as flags, because the user may paste
+// it into a shell that has the variables of another installation. It omits REDLOCK_NODES if that
+// contains a password, so it can still reach the wrong nodes. A command that deletes something must
+// therefore include -token, which matches no key of another installation.
 func (s *Settings) CommandLine(command, name string, flags ...string) string {
 	words := []string{"redlock", command}
 	looksLikeFlag := strings.HasPrefix(strings.TrimSpace(name), "-") // the flag parser ignores leading space

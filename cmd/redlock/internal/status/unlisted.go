@@ -21,7 +21,7 @@ const futurePeriods = 10
 // j.Calendar, so its cost does not depend on what else the nodes store.
 //
 // If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. Before Since,
-// hosts store an attempt under the first period that is due. It also sets j.stored from them.
+// hosts store an attempt under the first period that is due. The same attempts supply j.stored.
 func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
 	attempts := &attemptWatcher{Reader: j.Nodes, seen: map[string]record.Attempt{}}
 	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
@@ -78,7 +78,8 @@ func (w *attemptWatcher) Read(ctx context.Context, name string) (nodeset.Complet
 	return replies, err
 }
 
-// dropOtherLengths forgets the attempts of schedules with another length, whose IDs can be the same.
+// dropOtherLengths forgets the attempts whose periods have another length. They belong to another
+// schedule, which can use the same period IDs.
 func (w *attemptWatcher) dropOtherLengths(length period.Length) {
 	maps.DeleteFunc(w.seen, func(_ string, a record.Attempt) bool { return a.Schedule.Length() != length })
 }
