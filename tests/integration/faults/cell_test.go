@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 // A cell is one test case: an operation that runs while a fault affects some of the nodes.
@@ -114,16 +112,6 @@ func (c *cell) effectOn(command string) effect {
 		return harmless
 	}
 	return c.fault.command
-}
-
-// deletesArrive reports whether the targets execute a delete while the fault is active.
-func (c *cell) deletesArrive() bool {
-	switch c.fault.Kind {
-	case proxy.Latency, proxy.LateDeliver, proxy.EOFAfterApply, proxy.DropReply:
-		return true // the request is only late, or only its reply is affected
-	default: // any other harmful fault loses, rejects or throttles the delete, or the handshake before it
-		return c.effectOn("EVALSHA") == harmless
-	}
 }
 
 // breaksQuorum reports whether the effect is harmful, and affects too many nodes to leave a quorum.

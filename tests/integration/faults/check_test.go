@@ -234,6 +234,21 @@ func (r *run) checkNoKeysDuringFault() {
 	r.soon(limit, "no key is left during the fault", func() bool { return !slices.ContainsFunc(nodes, hasKey) })
 }
 
+// deletesArrive reports whether a delete reaches a target while the fault is active.
+func (r *run) deletesArrive() bool {
+	switch r.fault.Kind {
+	case proxy.Latency, proxy.LateDeliver, proxy.DropReply:
+		return true // the request is only late, or only its reply is affected
+	case proxy.EOFAfterApply:
+		// The connection ends after one delete, and the rest of its pipeline is lost. After a retry,
+		// the deletes of several attempts share a pipeline, and no reply tells the client which of
+		// them was executed.
+		return r.traced.decided() <= 1 || r.effectOn("EVALSHA") == harmless
+	default: // any other harmful fault loses, rejects or throttles the delete, or the handshake before it
+		return r.effectOn("EVALSHA") == harmless
+	}
+}
+
 // awaitDuplicates waits until the proxies have delivered all duplicated commands. A duplicate SET
 // that arrives after the release creates a key for a whole TTL, which no client can prevent.
 func (r *run) awaitDuplicates() {
