@@ -70,6 +70,7 @@ func run() (status int) {
 
 func scenarios() []scenario.Scenario {
 	ours, longTimeout, baseline := scenario.Ours, scenario.LongTimeoutOurs, scenario.Baseline
+	oneNode := ours.OnOneNode()
 	with := func(peers []contender.Contender, first ...contender.Contender) []contender.Contender {
 		return append(first, peers...)
 	}
@@ -78,17 +79,19 @@ func scenarios() []scenario.Scenario {
 	return []scenario.Scenario{
 		scenario.Price(with(all, longTimeout)),
 		scenario.Wire(with(all, longTimeout)...),
-		scenario.Throughput(with(all, baseline, ours), []scenario.Comparison{
+		scenario.Throughput(slices.Concat(with(quorums, baseline, ours), with(single, oneNode)), []scenario.Comparison{
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 5, "128": 10}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"1": 1, "16": 3, "128": 4}},
 			{Of: ours.Name, To: baseline.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 0.7}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 1.1}},
+			{Of: oneNode.Name, To: rueidisLock.Name, Quantity: pairs},
+			{Of: oneNode.Name, To: bsmPooled.Name, Quantity: pairs},
 		}),
 		scenario.RTT(with(tuned, baseline, ours)),
-		scenario.Busy(with(tuned, baseline, ours)),
+		scenario.Busy(with(tuned, baseline, ours, oneNode)),
 		scenario.BusyJob,
-		scenario.Overload(with(tuned, baseline, ours)),
+		scenario.Overload(with(tuned, baseline, ours, oneNode)),
 		scenario.Faults(with(quorums, baseline, ours), []int{16}),
 		scenario.Outage(with(failing, ours)),
 		scenario.OutageTimeouts(redsyncWithTimeout),

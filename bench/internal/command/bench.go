@@ -93,7 +93,7 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 	for _, c := range b.Peers {
 		run.Clients = append(run.Clients, report.P(c.Name, c.About))
 	}
-	o := outcome{run: run}
+	o := outcome{run: run, replaced: b.replacedCommand(s)}
 	began := time.Now()
 	for _, which := range s.scenarios {
 		sections, err := env.Run(ctx, which)
@@ -115,6 +115,16 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 		o.report = report.Path(s.out)
 	}
 	return o
+}
+
+// replacedCommand returns the command whose results this run overwrites. It returns an empty string
+// if there are no readable results, or if the run only repeats or updates them.
+func (b *Bench) replacedCommand(s settings) string {
+	earlier, err := report.Read(s.out, b.Name)
+	if err != nil || s.saved != nil || earlier.Command == s.command {
+		return ""
+	}
+	return earlier.Command
 }
 
 // record adds a scenario's sections to the run, prints them and saves the run.

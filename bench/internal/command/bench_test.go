@@ -208,6 +208,20 @@ func TestUpdateReplacesOnlyTheMeasuredSections(t *testing.T) {
 	assert.Empty(t, after.Unfinished)
 }
 
+func TestARunSaysWhenItReplacesTheReportOfAnotherCommand(t *testing.T) {
+	folder := t.TempDir()
+	output := func(args ...string) string {
+		status, lines := transcript(t.Context(), t, append(args, "-out", folder), measures(3), measures(3))
+		require.Equal(t, 0, status, lines)
+		return strings.Join(lines, " ")
+	}
+
+	assert.NotContains(t, output("-only", "a"), "replaced", "the first run")
+	assert.NotContains(t, output("-only", "a"), "replaced", "the same command")
+	assert.NotContains(t, output("-only", "b", "-update"), "replaced", "an update")
+	assert.Contains(t, output("-only", "b"), "replaced the report of `go run ./bench -only a")
+}
+
 func TestUpdateRefusesOtherSettingsThanTheSavedRunHad(t *testing.T) {
 	folder := t.TempDir()
 	status, _, _ := run(t, measures(3), "-out", folder, "-nodes", "process")

@@ -11,9 +11,10 @@ import (
 
 // An outcome is the result of running the scenarios.
 type outcome struct {
-	run    *report.Run
-	errs   []error // why scenarios did not finish
-	report string  // path of the report; empty if none was written
+	run      *report.Run
+	errs     []error // why scenarios did not finish
+	report   string  // path of the report; empty if none was written
+	replaced string  // the command that wrote the previous report, if it was a different command
 }
 
 // print writes the notes and the verdict line, and returns the exit status.
@@ -49,6 +50,9 @@ func (o outcome) notes(w io.Writer) {
 	}
 	for _, line := range o.run.Failures() {
 		fmt.Fprintf(w, "Wrong prediction: %s\n", line)
+	}
+	if o.replaced != "" {
+		fmt.Fprintf(w, "This run replaced the report of `%s`. To keep both next time, set -out or -update.\n", o.replaced)
 	}
 }
 

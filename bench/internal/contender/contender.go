@@ -83,6 +83,18 @@ func (c Contender) WithTLS(open func(context.Context, []string, *tls.Config) (Cl
 	return c
 }
 
+// OnOneNode returns a configuration of c that uses only the first server, for comparisons with
+// libraries that cannot use more. c must support TLS.
+func (c Contender) OnOneNode() Contender {
+	open := c.OpenTLS
+	c.Name += report.OneNode
+	c.Nodes = 1
+
+	return c.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (Client, error) {
+		return open(ctx, addrs[:1], config)
+	})
+}
+
 // Redlock returns this module's client with the given node timeout, or the default timeout for 0.
 func Redlock(name string, nodeTimeout time.Duration) Contender {
 	return Contender{Name: name, Ours: true, Connections: 1}.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (Client, error) {

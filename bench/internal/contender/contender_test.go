@@ -36,6 +36,23 @@ func TestClientsLeaveNoKeysAfterARelease(t *testing.T) {
 	}
 }
 
+func TestAClientOnOneNodeUsesNoOtherServer(t *testing.T) {
+	f, err := fleet.Start(t.Context(), fleet.Embedded, 3)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, f.Close()) })
+
+	client, err := contender.Redlock("redlock", time.Minute).OnOneNode().Open(t.Context(), f.Addrs())
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, client.Close()) })
+	held, err := client.Acquire(t.Context(), "name", time.Hour)
+	require.NoError(t, err)
+
+	keys, err := f.Keys()
+	require.NoError(t, err)
+	assert.Equal(t, 1, keys)
+	assert.NoError(t, held.Release(t.Context()))
+}
+
 func TestRedlockWaitsForAHolder(t *testing.T) {
 	f, err := fleet.Start(t.Context(), fleet.Embedded, 3)
 	require.NoError(t, err)

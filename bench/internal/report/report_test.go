@@ -230,6 +230,23 @@ func TestReportListsTheBestConfigurationOfEachLibraryThatWins(t *testing.T) {
 `, rows)
 }
 
+func TestAPeerOnOneNodeIsComparedWithOurClientOnOneNode(t *testing.T) {
+	rate := func(client string, v float64) report.Sample {
+		return report.Sample{Subject: client, Quantity: "pairs/s", Unit: report.Rate, Rounds: []float64{v}}
+	}
+	s := report.Section{Name: "overload", Title: "Overload", Samples: []report.Sample{
+		rate("redlock", 10), rate("quorum", 40),
+		rate("redlock, one node", 30), rate("slower, one node", 20), rate("faster, one node, tuned", 50),
+	}}
+
+	_, wins, _ := strings.Cut(pageOf(t, &report.Run{Sections: []report.Section{s}}), "### Where other libraries win")
+	_, rows, _ := strings.Cut(wins, "--- |\n")
+	assert.Equal(t, `| Overload |  | pairs/s | 10 | quorum | 40 |
+| Overload |  | pairs/s | 30, one node | faster, one node, tuned | 50 |
+
+`, rows)
+}
+
 func TestALibraryThatServesALargerShareWins(t *testing.T) {
 	s := report.Section{Name: "service", Title: "Service"}
 	for i, client := range []string{"fewer", "redlock", "more"} {

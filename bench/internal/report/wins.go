@@ -28,7 +28,11 @@ var scores = map[string][]string{
 }
 
 const aboutWins = "Each row is a case in which the median of another library's best configuration is better than redlock's. " +
-	"Where the ranges overlap, the difference may be noise. A client marked \"one node\" uses a single server and tolerates no node failure."
+	"Where the ranges overlap, the difference may be noise. " +
+	"A client marked \"one node\" tolerates no node failure. It is compared with redlock on one node where the scenario measured that."
+
+// OneNode follows the library's name in the name of a client that uses a single server.
+const OneNode = ", one node"
 
 // wins returns the cases in which another library beats our client.
 func (r *Run) wins() sheet {
@@ -37,13 +41,13 @@ func (r *Run) wins() sheet {
 		s := &r.Sections[i]
 		for j := range s.Samples {
 			ours := &s.Samples[j]
-			if ours.Subject != Ours || !slices.Contains(scores[s.Name], ours.Quantity) {
+			if !isOurs(ours.Subject) || !slices.Contains(scores[s.Name], ours.Quantity) {
 				continue
 			}
 			for _, peer := range s.winners(ours) {
 				t.rows = append(t.rows, []string{
 					s.Title, strings.Join(s.caseOf(ours), ", "), s.label(ours.Quantity),
-					ours.cell(true), peer.Subject, peer.cell(true),
+					ours.cell(true) + strings.TrimPrefix(ours.Subject, Ours), peer.Subject, peer.cell(true),
 				})
 			}
 		}
@@ -56,7 +60,8 @@ func (s *Section) winners(ours *Sample) []*Sample {
 	var best []*Sample
 	for i := range s.Samples {
 		m := &s.Samples[i]
-		if !isPeer(m.Subject) || m.Quantity != ours.Quantity || !slices.Equal(m.Case, ours.Case) || !m.beats(ours) {
+		isRival := isPeer(m.Subject) && s.counterpart(m.Subject) == ours.Subject
+		if !isRival || m.Quantity != ours.Quantity || !slices.Equal(m.Case, ours.Case) || !m.beats(ours) {
 			continue
 		}
 		switch j := slices.IndexFunc(best, func(b *Sample) bool { return library(b.Subject) == library(m.Subject) }); {
@@ -68,6 +73,16 @@ func (s *Section) winners(ours *Sample) []*Sample {
 	}
 	return best
 }
+
+// counterpart returns the configuration of our client with which the section compares a peer.
+func (s *Section) counterpart(peer string) string {
+	if strings.Contains(peer, OneNode) && slices.Contains(s.subjects(), Ours+OneNode) {
+		return Ours + OneNode
+	}
+	return Ours
+}
+
+func isOurs(client string) bool { return client == Ours || client == Ours+OneNode }
 
 func isPeer(client string) bool { return client != Baseline && library(client) != Ours }
 

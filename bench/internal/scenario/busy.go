@@ -15,7 +15,7 @@ import (
 func Busy(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "busy",
-		Title: "Latency in a CPU-bound process, five healthy nodes",
+		Title: "Latency in a CPU-bound process, five healthy nodes unless noted",
 		About: "With GOMAXPROCS=2, 16 goroutines spin while four others acquire and release distinct locks at random times. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
 			if err := e.compareBusy(ctx, f.Addrs(), clients, "b"); err != nil {

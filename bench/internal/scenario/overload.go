@@ -18,7 +18,7 @@ const overloadCallers = 5000
 func Overload(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "overload",
-		Title: "Overload, five healthy nodes",
+		Title: "Overload, five healthy nodes unless noted",
 		About: "All goroutines start at once, and acquire and release distinct locks without pausing. " +
 			"The peak rate is the client's highest rate in the same round. " +
 			"Peak MiB is the growth of the heap and the stacks, including the callers' stacks and uncollected garbage. " + aboutCalls,

@@ -15,7 +15,7 @@ import (
 func Throughput(clients []contender.Contender, comparisons []Comparison) Scenario {
 	return Scenario{
 		Name:  "throughput",
-		Title: "Throughput without contention, five healthy nodes",
+		Title: "Throughput without contention, five healthy nodes unless noted",
 		About: "Each goroutine acquires and releases distinct locks. Latencies are for one pair. " +
 			"CPU time and allocations are those of the client's process, including the harness. The clients alternate within each round.",
 		Run: func(ctx context.Context, e *Env) error {
