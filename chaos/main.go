@@ -14,7 +14,8 @@
 // The last line of a run starts with PASS (exit status 0), FAIL (1) or INCONCLUSIVE (2 if the run
 // could not start or finish, 3 if the machine stalled or the run had too little activity).
 //
-// To test a Go library, use [github.com/quorumlock/redlock/chaos/harness].
+// To test a Go library, use [github.com/quorumlock/redlock/chaos/harness] with the packages driver
+// and scenarios. The module's other packages are the parts from which the suite is built.
 package main
 
 import (

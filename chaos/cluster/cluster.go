@@ -1,5 +1,6 @@
-// Package cluster provides the backends on which plans run: the nodes, the network between nodes
-// and clients, and the clients' clocks. Each backend injects the faults that it supports.
+// Package cluster is the part of the chaos suite that provides the backends on which plans run: the
+// nodes, the network between nodes and clients, and the clients' clocks. Each backend injects the
+// faults that it supports.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package cluster

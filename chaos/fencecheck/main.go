@@ -1,6 +1,6 @@
-// Command fencecheck is a model checker for the fencing token algorithm. It explores every
-// interleaving of a few attempts, messages and faults. It checks a model, not the library's
-// code.
+// Command fencecheck is the part of the chaos suite that model-checks the fencing token algorithm.
+// It explores every interleaving of a few attempts, messages and faults. It checks a model, not the
+// library's code.
 //
 //	go run ./chaos/fencecheck                the default runs, in about a minute
 //	go run ./chaos/fencecheck -list          describe each run

@@ -1,6 +1,6 @@
-// Package plan describes chaos runs as data: the clients and the locks that they contend for, the
-// network between clients and nodes, and a schedule of faults. Each plan declares a class, which
-// determines the result that its run must have.
+// Package plan is the part of the chaos suite that describes chaos runs as data: the clients and
+// the locks that they contend for, the network between clients and nodes, and a schedule of faults.
+// Each plan declares a class, which determines the result that its run must have.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package plan

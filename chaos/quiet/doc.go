@@ -1,5 +1,5 @@
-// Package quiet tests jobs that run rarely, whose first command meets connections that have
-// been idle for a long time:
+// Package quiet is the part of the chaos suite that tests infrequent jobs, whose first command
+// meets connections that have been idle for a long time:
 //
 //	go run ./chaos -plan quiet
 //

@@ -1,7 +1,8 @@
-// Package sim runs plans in simulated time, with the real client, in-memory nodes, and a network
-// and clocks driven by a seed. The same plan and seed usually produce an identical history.
-// Goroutine scheduling can change the history, for example with lock sets, under the race detector,
-// after a preemption on a busy machine, and in a few plans such as "in-turns".
+// Package sim is the part of the chaos suite that runs plans in simulated time, with the real
+// client, in-memory nodes, and a network and clocks driven by a seed. The same plan and seed
+// usually produce an identical history. Goroutine scheduling can change the history, for example
+// with lock sets, under the race detector, after a preemption on a busy machine, and in a few plans
+// such as "in-turns".
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package sim

@@ -1,5 +1,6 @@
-// Package testbed decides whether a test is skipped or fails when a program that it needs is
-// missing. Its subpackages provide servers and networks with fault injection.
+// Package testbed is the part of the chaos suite that decides whether a test is skipped or fails
+// when a program that it needs is missing. Its subpackages provide servers and networks with fault
+// injection.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package testbed

@@ -1,5 +1,5 @@
-// Package timeline draws a chaos run as an SVG picture: when each client held the lock, which
-// keys each node stored, and when faults were injected.
+// Package timeline is the part of the chaos suite that draws a chaos run as an SVG picture: when
+// each client held the lock, which keys each node stored, and when faults were injected.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package timeline

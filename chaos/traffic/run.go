@@ -1,6 +1,6 @@
-// Package traffic runs a plan on a cluster. It starts clients that contend for locks, injects the
-// plan's faults on schedule, and finally inspects the nodes for leaked keys. The result is the
-// history of the run.
+// Package traffic is the part of the chaos suite that runs a plan on a cluster. It starts clients
+// that contend for locks, injects the plan's faults on schedule, and finally inspects the nodes for
+// leaked keys. The result is the history of the run.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package traffic

@@ -1,4 +1,5 @@
-// Package words formats numbers, durations and names for human-readable output.
+// Package words is the part of the chaos suite that formats numbers, durations and names for
+// human-readable output.
 package words
 
 import (

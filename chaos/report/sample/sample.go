@@ -1,4 +1,5 @@
-// Package sample provides scripted and random runs for the tests of reports and timelines.
+// Package sample is the part of the chaos suite that provides scripted and random runs for the
+// tests of reports and timelines.
 package sample
 
 import (

@@ -1,4 +1,5 @@
-// Package chance draws random numbers that do not depend on the order in which they are drawn.
+// Package chance is the part of the chaos suite that draws random numbers independently of the
+// order in which they are drawn.
 package chance
 
 import (

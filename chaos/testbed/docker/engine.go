@@ -1,5 +1,6 @@
-// Package docker runs Redis and Valkey servers in containers, each with its own address. A
-// container can be killed, paused, disconnected, and restarted with or without its data.
+// Package docker is the part of the chaos suite that runs Redis and Valkey servers in containers,
+// each with its own address. A container can be killed, paused, disconnected, and restarted with or
+// without its data.
 //
 //	e, err := docker.Open()
 //	defer e.Close()

@@ -1,6 +1,6 @@
-// Package embedded runs miniredis servers over in-memory connections, so that a real client
-// and real Lua scripts can be tested with nothing installed. Nodes started in a
-// testing/synctest bubble must be used only in that bubble.
+// Package embedded is the part of the chaos suite that runs miniredis servers over in-memory
+// connections, so that a real client and real Lua scripts can be tested with nothing installed.
+// Nodes started in a testing/synctest bubble must be used only in that bubble.
 //
 // Keys expire by each node's own clock, and a node can be killed, paused and restarted.
 // Blocking commands, such as BLPOP, get an error reply.

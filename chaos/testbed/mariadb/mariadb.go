@@ -1,5 +1,5 @@
-// Package mariadb runs a local MariaDB server in a temporary folder. The server listens only on a
-// Unix socket in that folder.
+// Package mariadb is the part of the chaos suite that runs a local MariaDB server in a temporary
+// folder. The server listens only on a Unix socket in that folder.
 package mariadb
 
 import (

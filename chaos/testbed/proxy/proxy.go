@@ -1,5 +1,6 @@
-// Package proxy is a fault-injecting proxy for a Redis server. It parses requests and replies, so
-// it can target single commands, for example by dropping only the reply to a SET.
+// Package proxy is the part of the chaos suite that injects faults between a client and a Redis
+// server. It parses requests and replies, so it can target single commands, for example by dropping
+// only the reply to a SET.
 //
 //	p, err := proxy.Start(server.Addr(), 1)
 //	...

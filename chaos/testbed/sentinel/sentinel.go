@@ -1,4 +1,5 @@
-// Package sentinel runs Sentinel groups of real Redis processes for tests.
+// Package sentinel is the part of the chaos suite that runs Sentinel groups of real Redis processes
+// for tests.
 //
 // A group fails over only when the test asks, so a busy machine cannot cause a failover.
 package sentinel

@@ -1,5 +1,5 @@
-// Package apart runs each client of a plan in a separate process, so that faults can kill and pause
-// clients with real signals.
+// Package apart is the part of the chaos suite that runs each client of a plan in a separate
+// process, so that faults can kill and pause clients with real signals.
 package apart
 
 import (

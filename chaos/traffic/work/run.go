@@ -1,5 +1,6 @@
-// Package work implements the client workload of a plan. Workers acquire locks, update a store
-// under them and release them, and record every step in the history.
+// Package work is the part of the chaos suite that implements the client workload of a plan.
+// Workers acquire locks, update a store under them and release them, and record every step in the
+// history.
 package work
 
 import (
