@@ -108,15 +108,21 @@ test_with() (
 )
 
 # with_other_servers COMMAND... runs the command with REDLOCK_SERVERS set to a list of Redis
-# and Valkey versions. It skips the command where Debian's packages cannot be fetched.
+# and Valkey versions. If Redis 8 or Valkey cannot be fetched, as on Ubuntu, it skips the command,
+# or fails if the step was selected by name.
 with_other_servers() {
 	local servers status=0
 	servers=$(.ci/servers "${XDG_CACHE_HOME:-$HOME/.cache}/redlock-ci/servers") || status=$?
-	case $status in
-	0) REDLOCK_SERVERS=$servers "$@" ;;
-	3) echo "SKIPPED: other server versions cannot be fetched here" ;;
-	*) return "$status" ;;
-	esac
+	((status == 0 || status == 3)) || return "$status"
+
+	if [[ $servers == */redis-8.* && $servers == */valkey-* ]]; then
+		REDLOCK_SERVERS=$servers "$@"
+	elif ((${#selected_steps[@]} == 0)); then
+		echo "SKIPPED: Redis 8 and Valkey cannot be fetched here"
+	else
+		echo "this step needs Redis 8 and Valkey, which can be fetched only on Debian"
+		return 1
+	fi
 }
 
 # left_behind prints the Docker resources and processes that the tests have not removed.

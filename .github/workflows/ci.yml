@@ -38,6 +38,17 @@ jobs:
           name: soak-reports
           path: chaos-report/soak
 
+  # Redis 8 and Valkey come from Debian's packages, so .ci/run skips this step on Ubuntu.
+  other-servers:
+    runs-on: ubuntu-24.04
+    container: golang:1.26.8-bookworm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - name: Let git read a checkout that another user owns
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run packages other-servers
+
   oldest-go:
     runs-on: ubuntu-24.04
     env:
