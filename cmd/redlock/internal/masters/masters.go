@@ -94,7 +94,7 @@ func (s *Settings) Flags() []cli.Flag {
 		input.String(&s.Owner, input.Spec{Name: "owner", Env: "REDLOCK_OWNER", Usage: "`name` that others see as the holder", Default: "host:pid", Category: Category}),
 		input.Choice(&s.Log, []string{"text", "json", "none"}, input.Spec{Name: "log", Env: "REDLOCK_LOG", Usage: "log `format` on standard error: text, json or none"}),
 		input.Bool(&s.Verbose, input.Spec{Name: "v", Alias: "verbose", Usage: "also log informational messages"}),
-		input.Bool(&s.Quiet, input.Spec{Name: "q", Alias: "quiet", Usage: "log only errors"}),
+		input.Bool(&s.Quiet, input.Spec{Name: "q", Alias: "quiet", Usage: "print less, but still report errors"}),
 	)
 }
 

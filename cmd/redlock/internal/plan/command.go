@@ -64,6 +64,7 @@ Command counts are summed over all nodes. "Executed" adds the commands inside
 scripts, as total_commands_processed does. A skip is a failed attempt on a
 held lock. A wait includes acquiring and releasing the lock afterwards. The
 library keeps its connections open, whereas each redlock run connects anew.
+The counts assume no minimum hold.
 
 Without -rtt, plan measures the write latency of the nodes in -nodes. It
 writes a probe key (the prefix plus "redlock-doctor:...") to each node and

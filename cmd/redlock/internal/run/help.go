@@ -17,13 +17,15 @@ lock expires. A separate guard process does this even if redlock is killed.
 If a node can restart without its data, set -restart-guard to the longest TTL
 on every client. A node then does not vote for that long after it starts. If
 that leaves no quorum, redlock waits for up to -wait and then exits with 69.
+-restart-guard needs the permission for INFO server, or the status is 77.
 
 If a node can evict keys or fail over, set -loss-guard to the longest TTL on
 every client. For a failover, add the time for which an old master can accept
 writes. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning and
 delays the job by the guard's duration, or until another node votes. Neither
 -wait nor -timeout ends the delay, because other hosts see the lock as held
-meanwhile. If the delay fails, the status is 69.
+meanwhile, so allow for it in your scheduler's time limit. If the delay
+fails, the status is 69.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
@@ -65,18 +67,17 @@ EXIT STATUS:
    70   internal error, or the guard process died and the job was killed
    71   cannot create a process
    75   the lock is held; see -held-exit
-   76   the lock was lost while the job ran, and the job was stopped
+   76   the lock was lost; the job was stopped, unless it had already ended
    77   the nodes reject the credentials or deny a permission
    124  the job exceeded -timeout
    126  the job is not executable
    127  the job was not found
 
--held-exit 0 does not apply if nobody won the lock, if the holder is running
-another period, or if too few nodes show the holder's key to rule out a
-leftover. The status is then 75, even in an outage. With -wait and
--skip-held, redlock waits for proof of a holder, and exits with 69 if none
-comes. With -restart-guard, the status is 77 if the nodes refuse
-INFO server.
+-held-exit 0 applies only if the nodes prove that the lock has a holder,
+which may have crashed. For once, that holder must have the same period. The
+status stays 75 if nobody won the lock, or if only a minority shows the key
+during an outage, because an earlier run may have left that key. With -wait
+and -skip-held, redlock waits for proof, and exits with 69 if none comes.
 
 RESULT FILE:
    Use -result to distinguish these statuses from the job's own. The fields
@@ -86,7 +87,19 @@ RESULT FILE:
    least_remaining_ms, nodes and delay. nodes[].votes_at is the time from
    which a restarted node votes. delay describes the last delay of
    -loss-guard with began, max_ms and the missing nodes.
-   docs/command.md lists the values of outcome.
+
+   These are the values of outcome, with their exit statuses:
+
+      done, failed  the job's own
+      signalled     128 + n; the signal ended the job or the wait
+      invalid       64
+      no_quorum     69
+      error         70
+      not_started   71, 126 or 127
+      held          75, or -held-exit
+      lost          76
+      no_rights     77
+      timeout       124
 
 METRICS FILE:
    redlock_run_ended_timestamp_seconds        the last end of each outcome
@@ -125,9 +138,13 @@ period. A successful run writes that record. A late run or a retry counts for
 the period in which it was started, and never suppresses the next one.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
-   redlock once -period day -tz Europe/Berlin -wait 6h nightly /opt/settle
+   redlock once -period day -tz Europe/Berlin -wait 55m nightly /opt/settle
    redlock once -period day -tz Europe/Berlin -for 2026-06-30 \
       nightly /opt/settle
+
+Schedule this command more often than the job is due, such as every hour for
+a daily job. The first call in each period runs the job, and the later calls
+retry it after a failure.
 
 With -wait, the other hosts wait for the result, and one of them takes over
 if the job fails or its host crashes. Without -wait, they exit with 75. A
@@ -160,9 +177,7 @@ PERIODS:
    Periods longer than an hour follow the local clock, so daylight saving
    time can make a day last 23 or 25 hours. A start that the clock skips
    moves to the end of the gap, and a repeated start uses its first
-   occurrence. Periods of an hour or less follow elapsed time. If a timer
-   fires only once a day, schedule it in UTC, because some schedulers skip a
-   local time that daylight saving time removes.
+   occurrence. Periods of an hour or less follow elapsed time.
 
    A job that -loss-guard delays runs for its original period, even if that
    period or -wait has ended. Keep the guard plus the job shorter than the
@@ -223,7 +238,9 @@ EXIT STATUS:
    75   the lock is held; see -held-exit
    76   the lock was lost, or another run was recorded while the job ran
 
-The other statuses are those of redlock run.
+The other statuses are those of redlock run. In the file of -result, outcome
+can also be skipped (0 or 65), not_due (0, before -since), not_recorded (73)
+or ran_twice (76).
 
 LIMITS:
    If a quorum replies, one copy of a record is enough. The job runs again if
