@@ -126,8 +126,8 @@ type Options struct {
 	// Attempts imply polling.
 	Polling bool
 
-	// Attempts limits how often Acquire tries. Each try is equivalent to one TryAcquire.
-	// Zero means no limit.
+	// Attempts limits how often Acquire tries. Each try is equivalent to one TryAcquire,
+	// or to one failed read while timeouts leave no quorum. Zero means no limit.
 	Attempts int
 
 	// WaitLimit limits how long an acquisition waits, without limiting the function of Do

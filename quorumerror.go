@@ -93,6 +93,10 @@ func (e *QuorumError) isRefused() bool {
 // Holder returns the owner that holds or may hold the lock, such as "worker-1:4711". If the
 // client has identified no holder, it returns the owner that the most nodes reported, or "".
 // An owner that is not printable is quoted.
+//
+// The result is empty if the call ran out of time while it waited for a holder of the same client.
+// It is also empty if no node has shown a holder during the call, unless the client is next in the
+// queue and still waiting for the holder that it saw earlier.
 func (e *QuorumError) Holder() string {
 	if holder := holderValue(e.Nodes); holder.Known {
 		return holder.Label()

@@ -36,6 +36,16 @@
 // Lock names often contain dates or IDs, so by default they are not used as labels. Set
 // [Options.Lock] to derive a label from the name. Invalid UTF-8 in a label value is replaced
 // with U+FFFD.
+//
+// # Early signs of trouble
+//
+//   - Extensions are late if redlock_least_remaining_ratio falls below 0.5.
+//   - A node is slow if the p99 of redlock_node_seconds nears NodeTimeout, or 500 ms with the
+//     default timeout for one node.
+//   - Waiters are not queueing if "pause" dominates redlock_waits_total.
+//   - Client clocks differ if more than a few percent of redlock_fences_total take two rounds.
+//   - Cleanups are "dropped" in redlock_orphans_total if a node has over 10,000 pending or is silent
+//     for twice the TTL. The keys still expire.
 package redlockprom
 
 import (

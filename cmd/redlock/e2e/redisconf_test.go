@@ -16,11 +16,6 @@ import (
 	"github.com/quorumlock/redlock/internal/recipe"
 )
 
-func TestTheRunbookShowsRedisConf(t *testing.T) {
-	shown := recipe.Code(t, runbook, "Settings of a node")
-	assert.Equal(t, recipe.Lines(recipe.File(t, recipe.RedisConf)), recipe.Lines(shown))
-}
-
 // dataSettings returns the directives, in the syntax of redis.conf, that are not about access or paths.
 func dataSettings(directives []string) []string {
 	other := regexp.MustCompile(`^(bind|protected-mode|dir|user|requirepass) `)

@@ -11,13 +11,16 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
 
-func TestTheExampleInTheDocsIsWhatThePlanSays(t *testing.T) {
-	docs, err := os.ReadFile("../../../../docs/command.md")
+func TestThePlanForTheExampleOfTheHelp(t *testing.T) {
+	const command = "plan -rtt 2ms/15ms -job 1m/15m -outage 10s -crash-wait 1m"
+	_, help, _ := apptest.Run("plan", "-h")
+	require.Contains(t, help, "redlock "+command+"\n")
+
+	want, err := os.ReadFile("testdata/example.txt")
 	require.NoError(t, err)
-	command := "-rtt 2ms/15ms -job 1m/15m -outage 10s -crash-wait 1m"
-	status, out, _ := apptest.Run(strings.Fields("plan " + command)...)
+	status, out, _ := apptest.Run(strings.Fields(command)...)
 	assert.Zero(t, status)
-	assert.Contains(t, string(docs), "$ redlock plan "+command+"\n"+out)
+	assert.Equal(t, string(want), out)
 }
 
 func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
