@@ -12,15 +12,19 @@ import (
 const monthLayout = "2006-01"
 
 // Lookup is like Named, but also accepts "previous" and "next" for the periods around the one at
-// now. If the periods are days, "yesterday", "today" and "tomorrow" stand for those dates in the
-// calendar's zone. The error continues a sentence whose subject is text.
+// now; "next" is never a period before c.Since. If the periods are days, "yesterday", "today" and
+// "tomorrow" stand for those dates in the calendar's zone. The error continues a sentence whose
+// subject is text.
 func (c Calendar) Lookup(text string, now time.Time) (Period, error) {
 	word := strings.ToLower(text)
 	switch day := slices.Index([]string{"yesterday", "today", "tomorrow"}, word); {
 	case word == "previous":
 		return c.Before(c.At(now)), nil
 	case word == "next":
-		return c.At(c.At(now).End), nil
+		if next := c.At(c.At(now).End); c.IsDue(next) {
+			return next, nil
+		}
+		return c.FirstDue(), nil
 	case day >= 0 && c.Length == Day:
 		text = c.wall(now).AddDate(0, 0, day-1).Format(time.DateOnly)
 	}

@@ -82,6 +82,16 @@ func TestAMonitorWithoutSinceUsesTheValueInTheAttemptsThatItReads(t *testing.T) 
 	}
 }
 
+func TestAJobIsFirstDueAtTheStartOfAPeriod(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	start := d.Calendar.At(d.Began.AddDate(0, 0, 3)).Start
+	since := start.Add(-time.Hour).Format(time.RFC3339)
+
+	shown := d.Run(0, "status "+d.Schedule(), "-since", since, "new").Stdout
+	assert.Contains(t, shown, "first due "+start.Format(time.RFC3339))
+}
+
 func TestSinceOverridesTheStoredValue(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)

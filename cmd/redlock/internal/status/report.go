@@ -80,7 +80,7 @@ func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 		Periods: []periodReport{}, decisive: newPeriodReport(v.entry, zone),
 	}
 	if v.entry.State == "" && v.health == healthy {
-		r.decisive.addNote("first due " + stamp(j.Calendar.Since, zone))
+		r.decisive.addNote("first due " + stamp(j.Calendar.FirstDue().Start, zone))
 	}
 	for _, e := range entries {
 		r.Periods = append(r.Periods, newPeriodReport(e, zone))

@@ -36,6 +36,14 @@ func undoSkip(t *testing.T, d *fleettest.Daily, want int, skip fleettest.Output)
 	return d.Run(want, "unlock -q -log none", unlockArguments(t, skip.Stdout)...)
 }
 
+func TestSkippingTheNextPeriodOfANewJobSkipsItsFirstRun(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	callWithSince(t, d, "new", 3)
+
+	assert.Contains(t, d.Run(0, "skip -reason migration -for next", "new").Stdout, "run new for "+d.ID(3))
+}
+
 func TestASkippedPeriodRunsOnlyAfterUnlock(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
