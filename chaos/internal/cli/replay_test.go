@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 	"github.com/quorumlock/redlock/chaos/internal/planfile"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
@@ -150,6 +151,7 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 		{"testdata/301a50e-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
 		{"testdata/ed338729.jsonl", "plan early-attempts, seed 4", true},
 		{"testdata/ed338729-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
+		{"testdata/f5a19a61.jsonl", "plan tickets-sets-losses, seed 1", true},
 	} {
 		released, err := os.ReadFile(test.file)
 		require.NoError(t, err)
@@ -168,4 +170,19 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 		assert.Equal(t, test.replays, status != exitCannotRun, out)
 		assert.Contains(t, out, test.output)
 	}
+}
+
+func TestTheInterruptMarksOfAReleaseAreRecognized(t *testing.T) {
+	released, err := os.ReadFile("testdata/f5a19a61.jsonl")
+	require.NoError(t, err)
+	h, err := history.Decode(bytes.NewReader(released))
+	require.NoError(t, err)
+
+	marks := map[string]bool{}
+	for i := range h.Events {
+		if text := h.Events[i].Text; interrupt.IsMark(text) {
+			marks[text] = true
+		}
+	}
+	assert.Len(t, marks, 4, "the file has all four marks of the release")
 }
