@@ -20,8 +20,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
-	v1bca0070 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/1bca0070"
 	v301a50e "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/301a50e"
+	vf5a19a61 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/f5a19a61"
 )
 
 const (
@@ -69,7 +69,7 @@ func TestAMixedFleetIsFairAndNoSlowerThanAnOldFleet(t *testing.T) {
 	}{
 		{"301a50e", versionOf(v301a50e.New), 1},
 		// This release is as fast as the current version, so jitter decides which fleet is ahead.
-		{"1bca0070", versionOf(v1bca0070.New), 0.98},
+		{"f5a19a61", versionOf(vf5a19a61.New), 0.98},
 	} {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()

@@ -16,8 +16,9 @@ import (
 	v1bca0070 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/1bca0070"
 )
 
-// A released client expects at most nine grants in another client's turn. With a short RetryMax it
-// polls often enough to see more, and moves to another queue node.
+// A client of 1bca0070 expects at most nine grants in another client's turn. With a short RetryMax it
+// polls often enough to see more, and moves to another queue node. Later releases allow more
+// grants, so they cannot replace 1bca0070 in this test.
 func TestAQuietReleasedClientIsServedBesideOverloadedReplicas(t *testing.T) {
 	const (
 		length = 30 * time.Second
