@@ -139,13 +139,15 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 	if err != nil {
 		return err
 	}
+	timeout.RetryFor = 0 // the loop itself reads again before it reports an outage
+
 	follower := retry.NewFollower(&c.keys, opts.key(name), opts.retryPolicy(true), timeout.Reply)
 	var last *leaderState
 	for replies := nodeset.Complete(nil); ; replies = follower.Wait(ctx) {
-		state := c.readLeader(ctx, name, timeout, replies)
+		state := c.readLeader(ctx, name, timeout.Timeout, replies)
 		if state.owner == "" && state.differsFrom(last) {
 			follower.AwaitHandover(ctx)
-			state = c.readLeader(ctx, name, timeout, nil)
+			state = c.readLeader(ctx, name, timeout.Timeout, nil)
 		}
 		follower.Observe(state.replies)
 		if ctx.Err() != nil || c.nodes.Activity.IsDraining() {

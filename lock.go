@@ -54,11 +54,14 @@ type Lock struct {
 	// client is draining, so mu does not guard it. While it is false, as it is throughout Do,
 	// the call that acquired the lock is responsible for releasing it.
 	delivered bool
+
+	ownTimeout bool // the acquisition has set NodeTimeout; constant
 }
 
 // newLock returns a held lock, or false if the client is shutting down or closed.
-func (c *Client) newLock(key *lockkey.Key, state lease.State, opts *Options, place retry.Place) (*Lock, bool) {
-	l := &Lock{client: c, opts: opts, key: key, place: place, lease: state}
+func (a *acquisition) newLock(key *lockkey.Key, state lease.State, opts *Options, place retry.Place) (*Lock, bool) {
+	c := a.client
+	l := &Lock{client: c, opts: opts, key: key, place: place, lease: state, ownTimeout: a.timeout.isOwn}
 	l.mu.Lock() // once l is registered, Close can find it
 	defer l.mu.Unlock()
 	l.timer = c.nodes.Clock.AfterFunc(state.LostAt-state.Since, l.onTimer)

@@ -16,7 +16,7 @@ import (
 //
 // ttl is rounded down to milliseconds, and must exceed the drift plus [Options].StopMargin.
 // If no quorum is connected, TryAcquire first waits for one, for at most ConnectTimeout.
-// Options.LossGuard can also delay it.
+// The retries of Options.RetryFor and Options.LossGuard can also delay it.
 //
 // ErrHeld can be caused by another caller's attempt that is about to fail, or by a leftover key
 // while nodes are down; see [QuorumError].Unconfirmed. If one of several callers must get the
@@ -66,7 +66,7 @@ func (a *acquisition) run() (*Lock, error) {
 		if votes.Won && err == nil && validity > a.terms.Margin {
 			// 4. Hold the lock for the remaining validity.
 			state := lease.New(a.terms, now, validity)
-			if lock, ok := a.client.newLock(key, state, opts, a.retry.Place()); ok {
+			if lock, ok := a.newLock(key, state, opts, a.retry.Place()); ok {
 				a.retry.Acquired(now - start)
 				return lock, nil
 			}

@@ -74,10 +74,15 @@ func (s *Schedule) Succeeded(r Renewal, t Terms) (time.Duration, bool) {
 	return s.interval(t), true
 }
 
-// Failed returns the delay before a failed renewal is retried: a quarter of the time that is
-// left, so that retries become more frequent as the loss approaches.
+// Failed returns the delay before a failed renewal is retried.
 func (s *Schedule) Failed(state *State, t Terms, now time.Duration) time.Duration {
-	return min(s.interval(t), max((state.LostAt-now)/4, minRetryDelay))
+	return min(s.interval(t), state.RetryDelay(now))
+}
+
+// RetryDelay returns the longest delay after a failed renewal: a quarter of the time that is left,
+// so that retries become more frequent as the loss approaches.
+func (s *State) RetryDelay(now time.Duration) time.Duration {
+	return max((s.LostAt-now)/4, minRetryDelay)
 }
 
 // interval returns Every, or the default if Every is unset or the TTL has become too short for it.

@@ -117,7 +117,7 @@ func (m *Member) newDeleteLocked(t *task, now time.Duration) *node.Request {
 // newRequest returns a request that belongs to no round. Its answer updates the node's health
 // before voted is called.
 func (m *Member) newRequest(c *node.Command, voted func(node.Vote)) *node.Request {
-	r := &node.Request{Command: c, Timeout: m.set.ReplyTimeout, Sent: time.Now()}
+	r := &node.Request{Command: c, Timeout: m.ReplyTimeout(), Sent: time.Now()}
 	r.To = node.ReceiverFunc(func(a node.Answer) {
 		a = Sanitize(a)
 		m.Observe(r, Observation{Answer: a, Elapsed: time.Since(r.Sent)})

@@ -100,6 +100,12 @@ func (m *Member) Connections() uint64 {
 // Latency returns the round-trip time of the latest reply.
 func (m *Member) Latency() time.Duration { return time.Duration(m.latency.Load()) }
 
+// ObserveLate records the latency of a reply that has arrived after its timeout.
+func (m *Member) ObserveLate(elapsed time.Duration) { m.latency.Store(int64(elapsed)) }
+
+// ReplyTimeout returns Config.ReplyTimeout, adapted to the node's latency.
+func (m *Member) ReplyTimeout() time.Duration { return m.set.Timeout().ForLatency(m.Latency()) }
+
 // Status returns the node's health. It sends nothing.
 func (m *Member) Status() Status {
 	m.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/cluster"
@@ -16,6 +17,18 @@ type sharded interface {
 	ShardOf(key string) (addr string)
 	Masters() (addrs []string)
 	WatchLogins(report func(addr string, err error))
+}
+
+// Route identifies the servers that store key. All keys have the route "", unless a node is sharded.
+// The key "" stands for no particular key, and always has that route.
+func (s *Set) Route(key string) string {
+	var masters []string
+	for _, m := range s.Members {
+		if m.shards != nil && key != "" {
+			masters = append(masters, m.shards.node.ShardOf(key))
+		}
+	}
+	return strings.Join(masters, ",")
 }
 
 // shardHealth keeps a health record for each master of a sharded node. With a single record, the

@@ -4,115 +4,126 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/onenode"
 	"github.com/quorumlock/redlock/node"
 )
 
-// Under the rule of package onenode, timeouts are too long to detect a dead connection. A slow reply
-// therefore starts a second dial, the hedge, and the connection that answers first stays. A stalled
-// server answers the old connection first, because a handshake takes at least two round trips.
+// A long timeout, which is any above Settings.NodeTimeout, outlasts a stall of the server but is slow
+// to detect a dead connection. After a third of such a timeout, the sender therefore starts a second
+// dial, the hedge, and the connection that answers first takes the later requests. A stalled server
+// answers the old connection first, because a handshake takes at least two round trips.
 //
-// A connection starts no further hedge until it gets a reply. If timeouts retire it first, the sender
-// dials once per second while requests wait.
+// The requests in flight keep their timeouts, because their callers may not retry. If such a timeout
+// passes in silence, the connection is overdue. A retry must not be spent on it, so the sender acts
+// as if it had no connection until a reply arrives or a dial ends.
 
-// maxOneNodeDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
-const maxOneNodeDials = 2
+const (
+	// maxStall is how long a connection with long timeouts may be silent if no dial does better.
+	maxStall = 3 * time.Second
+
+	// maxPatientDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
+	maxPatientDials = 2
+)
 
 // A hedge is the state of a connection's second dial.
 type hedge struct {
-	after     time.Duration // the silence that starts the dial
+	roundTrip time.Duration // of the latest reply
 	notBefore time.Time     // see overtakeLocked
-	dial      *dialing      // the dial that has started since the latest reply, or nil
+
+	// Any reply resets these fields.
+	dial    *dialing // the second dial, or nil if it has not started
+	overdue bool     // a long timeout has passed in silence
 }
 
-// An overtakenError ends the requests of a connection whose hedge has answered first. It counts as
-// node.ErrTimeout, because the node is not down.
-type overtakenError struct{}
+func (s *sender) isLong(c *call) bool { return c.timeout > s.settings.NodeTimeout }
 
-func (overtakenError) Error() string { return "no answer, although a new connection works" }
-func (overtakenError) Unwrap() error { return node.ErrTimeout }
-
-// ownTimeout returns the timeout of a connection's own commands, such as PING.
-func (s *sender) ownTimeout() time.Duration {
-	if s.oneNode.Load() {
-		return onenode.MaxWait
+// ownTimeoutLocked returns the timeout of a connection's own commands, such as PING.
+func (s *sender) ownTimeoutLocked() time.Duration {
+	if s.patient {
+		return max(maxStall, s.settings.NodeTimeout)
 	}
 	return s.settings.NodeTimeout
 }
 
-// isRepeatable reports whether c may fail before its timeout, because the client then tries again.
-func (s *sender) isRepeatable(c call) bool {
-	return s.oneNode.Load() && (c.r == nil || !onenode.IsExempt(c.r))
-}
+// needsDialLocked reports whether the sender has no connection, or only an overdue connection.
+func (s *sender) needsDialLocked() bool { return s.conn == nil || s.conn.hedge.overdue }
 
-// hedgeAfter returns the silence that is unusual for a server with the given round trip. The upper
-// limit is for a round trip that has included a stall.
-func (s *sender) hedgeAfter(roundTrip time.Duration) time.Duration {
-	return min(roundTrip+s.settings.NodeTimeout, maxSilence)
-}
-
-// watchHedgeLocked makes the reader call hedgeLocked if the server is silent from now on.
-func (c *conn) watchHedgeLocked(now time.Time) {
-	if c.sender.oneNode.Load() && c.hedge.dial == nil && c.inFlight.len() > 0 {
-		c.watchLocked(now.Add(c.hedge.after))
+// hedgeDelayLocked returns the silence after which a long call starts the hedge.
+func (c *conn) hedgeDelayLocked(long *call) time.Duration {
+	nodeTimeout := c.sender.settings.NodeTimeout
+	if c.ping == pingSent {
+		// An idle connection is more often dead than stalled, and all requests wait for its check. The
+		// limit is for a round trip that has included a stall.
+		return min(c.hedge.roundTrip+nodeTimeout, maxSilence)
 	}
+	return max(c.hedge.roundTrip+nodeTimeout, long.timeout/3)
 }
 
-// hedgeLocked starts the hedge if it is due.
+// hedgeLocked starts the dial that is due, if any.
 func (c *conn) hedgeLocked(scan *deadlineScan) {
 	s := c.sender
-	if s.conn == nil && s.hedged == c && slices.ContainsFunc(c.inFlight.all(), isAwaited) {
-		// The requests on this retired connection need regular dials, as queued requests do.
-		scan.next = earlier(scan.next, s.dialLocked(maxRedial).since.Add(maxRedial))
+	switch {
+	case c.isRetiredLocked():
+	case c.hedge.overdue: // dial regularly, because a partition may swallow any dial
+		c.hedge.dial = s.dialLocked(maxRedial)
+		scan.next = earlier(scan.next, c.hedge.dial.since.Add(maxRedial))
+	case c.hedge.dial == nil:
+		isDue := func(waiting call) bool {
+			due := later(waiting.start, c.heard).Add(c.hedgeDelayLocked(&waiting))
+			return s.isLong(&waiting) && scan.hasPassed(later(due, c.hedge.notBefore))
+		}
+		if slices.ContainsFunc(c.inFlight.all(), isDue) {
+			c.hedge.dial = s.dialLocked(0)
+		}
 	}
-	if c.isRetiredLocked() || c.hedge.dial != nil || !slices.ContainsFunc(c.inFlight.all(), s.isRepeatable) {
-		return
-	}
-	due := later(scan.silentSince, c.heard).Add(c.hedge.after)
-	if scan.hasPassed(later(due, c.hedge.notBefore)) {
-		c.hedge.dial = s.dialLocked(0)
-		s.hedged = c
-	}
+}
+
+// markOverdueLocked records that a long timeout has passed in silence.
+func (c *conn) markOverdueLocked(now time.Time) {
+	c.hedge.overdue = true
+	c.sender.redial.silentAt = now
+	c.sender.warmUntil.Store(0)
 }
 
 // endHedgeLocked cancels the hedge, because the server has answered a call that was written at sent.
 func (c *conn) endHedgeLocked(sent time.Time) {
 	s := c.sender
-	if s.hedged == c {
-		s.hedged = nil
+	c.hedge.roundTrip = c.heard.Sub(sent)
+	if c.hedge.dial == nil || c.isRetiredLocked() { // after retirement, the sender needs its dials
+		return
 	}
-	if c.isRetiredLocked() {
-		return // the sender needs the dial for its next connection
-	}
-	if d := c.hedge.dial; d != nil {
-		d.cancel()
-		s.redial.ended(d) // at once, so that no request waits for a cancelled dial
-	}
-	c.hedge.dial = nil
-	c.hedge.after = s.hedgeAfter(c.heard.Sub(sent))
-	c.watchHedgeLocked(c.heard)
+
+	c.hedge.dial, c.hedge.overdue = nil, false
+	s.redial.recovered()
+	s.changeLocked()
+	c.watchLocked(c.heard.Add(s.settings.NodeTimeout)) // the remaining calls may need another hedge
 }
 
-// overtakeLocked abandons the hedged connection, if any, because the new connection c has answered first.
-// It returns the requests that fail as a result.
-func (c *conn) overtakeLocked() []result {
-	old := c.sender.hedged
-	c.sender.hedged = nil
-	if old == nil || old.ctx.Err() != nil || old.hasInput() {
+// overtakeLocked is called when the dial of c has ended with dialErr. It retires the sender's
+// connection if that has lost the race, and returns the requests that fail as a result.
+func (c *conn) overtakeLocked(dialErr error) []result {
+	old := c.sender.conn
+	switch {
+	case old == nil || old.hedge.dial == nil || old.hasInput():
+		return nil
+	case dialErr != nil && !old.hedge.overdue: // the old connection may be the only one possible
 		return nil
 	}
 
 	// The server may answer handshakes but delay requests, as during CLIENT PAUSE WRITE. Further hedges
-	// would then overtake every retry, so the retries get their full timeout.
-	c.hedge.notBefore = time.Now().Add(onenode.MaxWait + onenode.Interval)
-	return old.abandonLocked(overtakenError{})
+	// would then keep replacing the connection.
+	c.hedge.notBefore = time.Now().Add(maxStall)
+	// A retransmitted SET could bring a key back after its delete on the new connection.
+	old.discardOnClose()
+	return old.retireLocked(node.ErrTimeout)
 }
 
-// abandonLocked is like retireLocked, but also fails the repeatable calls in flight.
+// abandonLocked is like retireLocked, for a server that is no longer the master. It also fails the
+// long requests in flight, which could otherwise use up their lock's time. The exchange of a ticket
+// keeps waiting, because it cannot be retried.
 func (c *conn) abandonLocked(cause error) (results []result) {
 	calls := c.inFlight.all()
 	for i := range calls {
-		if lost := &calls[i]; isAwaited(*lost) && c.sender.isRepeatable(*lost) {
+		if lost := &calls[i]; isAwaited(*lost) && c.sender.isLong(lost) && !lost.r.MustExist {
 			results = append(results, lost.expire(cause))
 		}
 	}
@@ -120,36 +131,25 @@ func (c *conn) abandonLocked(cause error) (results []result) {
 	return append(results, c.retireLocked(cause)...)
 }
 
-// hasHedgeFailedLocked reports whether a request has timed out in spite of a recent hedge. Further
-// requests must then not wait for this connection, except for the rollback of a request that sets a key.
-func (c *conn) hasHedgeFailedLocked(scan *deadlineScan) bool {
-	hasHedged := c.hedge.dial != nil || scan.now.Before(c.hedge.notBefore)
-	return hasHedged && slices.ContainsFunc(scan.results, func(r result) bool {
-		isWithdrawn := r.r.IsAnswered()
-		return !r.r.Op.Sets() && c.sender.isRepeatable(r.call) && !isWithdrawn
-	})
+// abandon ends the requests that should not wait for a server that is no longer the master.
+func (s *sender) abandon(cause error) {
+	s.turns.abandon(cause)
+
+	var results []result
+	s.mu.Lock()
+	if s.patient {
+		if s.conn != nil {
+			results = s.conn.abandonLocked(cause)
+		}
+		results = append(results, s.reviewQueueLocked(cause)...)
+	}
+	s.mu.Unlock()
+	s.deliver(results)
 }
 
 // isUrgentLocked reports whether next is a delete that must not wait for an earlier script on its key,
 // because the server is stalled and the process may exit before that script times out.
 func (c *conn) isUrgentLocked(next *call, now time.Time) bool {
 	s := c.sender
-	return next.r.Op.Deletes() && s.isRepeatable(*next) && now.Sub(c.silentSinceLocked(now)) >= s.settings.NodeTimeout
-}
-
-// abandon ends the requests that should not wait for a server that is no longer the master.
-func (s *sender) abandon(cause error) {
-	s.turns.abandon(cause)
-	if !s.oneNode.Load() {
-		return
-	}
-
-	var results []result
-	s.mu.Lock()
-	if s.conn != nil {
-		results = s.conn.abandonLocked(cause)
-	}
-	results = append(results, s.reviewQueueLocked(cause)...)
-	s.mu.Unlock()
-	s.deliver(results)
+	return next.r.Op.Deletes() && s.isLong(next) && now.Sub(c.silentSinceLocked(now)) >= s.settings.NodeTimeout
 }

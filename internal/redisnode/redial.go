@@ -110,6 +110,14 @@ func (r *redial) ended(d *dialing) {
 	}
 }
 
+// recovered records that a silent connection has replied after all, and cancels the dials.
+func (r *redial) recovered() {
+	for _, d := range r.dials {
+		d.cancel()
+	}
+	r.latest, r.dials, r.silentAt = nil, nil, time.Time{}
+}
+
 // dialSucceeded records a new connection, and clears the last failure.
 func (r *redial) dialSucceeded(took time.Duration) {
 	*r = redial{latest: r.latest, dials: r.dials, pause: r.pause, known: true, took: took, progress: r.progress}

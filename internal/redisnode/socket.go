@@ -53,6 +53,14 @@ func lowerLayer(conn net.Conn) net.Conn {
 	return conn
 }
 
+// discardOnClose makes the kernel drop unacknowledged data when the socket is closed, instead of
+// retransmitting it. It has no effect on a connection that does not support that.
+func (s *socket) discardOnClose() {
+	if tcp, ok := lowerLayer(s.Conn).(interface{ SetLinger(seconds int) error }); ok {
+		_ = tcp.SetLinger(0) // fails only if the socket is closed
+	}
+}
+
 // hasInput reports whether data, EOF or an error is known to be waiting in the kernel.
 func (s *socket) hasInput() bool { return s.isQuiet != nil && !s.isQuiet() }
 

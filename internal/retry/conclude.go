@@ -65,6 +65,8 @@ func (l *Loop) cutShort(f Failure) *Failure {
 		f.Class = NoQuorum // SkipHeld needs proof of a holder
 	case f.Holder.Known:
 		f.Class = Held // the value may have a holder, which Split would deny
+	case len(f.Replies) == 1 && !f.Replies[0].Found.Known:
+		f.Class = Held // one node cannot be split, so its holder has released it since
 	default:
 		f.Class = Split
 	}

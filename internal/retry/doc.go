@@ -1,6 +1,7 @@
 // Package retry decides when an acquisition makes its next attempt, and why the last one
 // failed. Between attempts a caller waits behind other callers of its client, waits in a
 // node's queue, or backs off. A [Follower] polls at a waiter's pace, but makes no attempts.
+// A [Budget] decides whether any kind of call tries again in an outage.
 //
 // Nothing here affects safety. Waiting only decides who tries; a quorum decides who holds.
 //
