@@ -305,6 +305,29 @@ func TestAFormerMasterIsClosedAfterItsRequestsHaveDrained(t *testing.T) {
 	})
 }
 
+func TestALongRequestDoesNotWaitForASilentFormerMaster(t *testing.T) {
+	const timeout = 30 * nodeTimeout
+	withStubCluster(t, func(t *testing.T, c *stubCluster) {
+		time.Sleep(time.Second) // the slot map may be reloaded again
+		c.mu.Lock()
+		c.hung, c.master = shardA, shardB
+		c.mu.Unlock()
+
+		began := time.Now()
+		requireVote(t, node.VoteUnknown, c.sendWithin(timeout, *acquisition("job")))
+		assert.Less(t, time.Since(began), timeout*3/4)
+	})
+}
+
+func TestALongRequestToAShardThatNeverConnectsKeepsItsTimeout(t *testing.T) {
+	const timeout = 30 * nodeTimeout
+	withStubCluster(t, func(t *testing.T, c *stubCluster) {
+		c.change(func() { c.hung, c.master, c.replica = shardB, shardB, shardA })
+		c.reloadAfter(10 * time.Second)
+		requireTimeout(t, node.VoteNotSent, timeout, c.sendWithin(timeout, *acquisition("job")))
+	})
+}
+
 func TestConnectDoesNotWaitOutAHungFormerMaster(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		c.mu.Lock()

@@ -114,6 +114,9 @@ func (c *conn) overtakeLocked(dialErr error) []result {
 	c.hedge.notBefore = time.Now().Add(maxStall)
 	// A retransmitted SET could bring a key back after its delete on the new connection.
 	old.discardOnClose()
+	if dialErr == nil && c.master != old.master {
+		return old.abandonLocked(errMasterMoved)
+	}
 	return old.retireLocked(node.ErrTimeout)
 }
 
@@ -131,13 +134,14 @@ func (c *conn) abandonLocked(cause error) (results []result) {
 	return append(results, c.retireLocked(cause)...)
 }
 
-// abandon ends the requests that should not wait for a server that is no longer the master.
+// abandon ends the requests that should not wait for a former master of a Cluster. A server that still
+// replies keeps its requests, because it redirects them.
 func (s *sender) abandon(cause error) {
 	s.turns.abandon(cause)
 
 	var results []result
 	s.mu.Lock()
-	if s.patient {
+	if isSilent := s.conn == nil || s.conn.hedge.dial != nil; isSilent && s.patient {
 		if s.conn != nil {
 			results = s.conn.abandonLocked(cause)
 		}
