@@ -118,7 +118,7 @@ func TestEveryCallerInAKnownOutageIsToldSo(t *testing.T) {
 				for _, server := range n.servers[len(n.servers)/2:] {
 					fault(server)
 				}
-				runOut(t, client, call, 1, time.Second+instant) // the longest default timeout
+				runOut(t, client, call, 1, oneNodeTimeout+instant) // the longest default timeout
 
 				for _, err := range append(runOut(t, client, call, 50, 20*time.Millisecond), runOut(t, client, call, 20, 900*time.Millisecond)...) {
 					assert.NotEmpty(t, requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes)

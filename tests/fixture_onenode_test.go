@@ -41,10 +41,15 @@ func (n *network) beginAtOnce(fault oneNodeFault) {
 
 // forEachCommand runs test once for each lock command that it sends. The fault begins with that command.
 func forEachCommand(t *testing.T, fault oneNodeFault, test func(t *testing.T, n *network)) {
+	forEachCommandOn(t, 1, fault, test)
+}
+
+// forEachCommandOn is like forEachCommand, with a number of nodes.
+func forEachCommandOn(t *testing.T, nodes int, fault oneNodeFault, test func(t *testing.T, n *network)) {
 	for target, reached := int64(1), true; reached; target++ {
 		t.Run(fmt.Sprint("command ", target), func(t *testing.T) {
 			reached = false
-			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+			withNetwork(t, nodes, time.Millisecond, func(t *testing.T, n *network) {
 				hasBegun := n.beginAt(target, fault)
 				test(t, n)
 				reached = hasBegun()

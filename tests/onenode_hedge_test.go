@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -121,33 +122,44 @@ func (f forwardingNode) Send(r *node.Request) {
 	}
 }
 
+// wrappedClient returns a connected client whose only node is a forwardingNode.
+func (n *network) wrappedClient(t *testing.T) *redlock.Client {
+	server := n.servers[0].Options()
+	server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, 0) }
+	inner, err := redlock.RedisNode(server, nil)
+	require.NoError(t, err)
+	require.NoError(t, inner.Connect(t.Context()))
+
+	client, err := redlock.NewFrom([]node.Node{forwardingNode{inner}}, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
 func TestAWrappedOnlyNodeReplacesADeadConnection(t *testing.T) {
 	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
-		server := n.servers[0].Options()
-		server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, 0) }
-		inner, err := redlock.RedisNode(server, nil)
-		require.NoError(t, err)
-		require.NoError(t, inner.Connect(t.Context()))
-		client, err := redlock.NewFrom([]node.Node{forwardingNode{inner}}, nil)
-		require.NoError(t, err)
-		defer client.Close()
-
-		lock := mustAcquire(t, client, time.Second)
+		lock := mustAcquire(t, n.wrappedClient(t), time.Second)
 		n.beginAtOnce(deadConnection)
 		require.NoError(t, lock.Extend(t.Context(), time.Second))
 	})
 }
 
-func TestASlowOnlyNodeGetsOneMoreDial(t *testing.T) {
-	for name, fault := range map[string]oneNodeFault{
-		"a stall":       stall(2900 * time.Millisecond),
-		"paused writes": pausedWrites(2900 * time.Millisecond),
-		"latency":       addedLatency(200 * time.Millisecond),
+func TestASlowOnlyNodeGetsFewDials(t *testing.T) {
+	// There is one dial within the timeout, and at most one per second after it.
+	for name, c := range map[string]struct {
+		fault oneNodeFault
+		dials int64
+	}{
+		"latency":                          {fault: addedLatency(600 * time.Millisecond), dials: 1},
+		"a stall":                          {fault: stall(1400 * time.Millisecond), dials: 1},
+		"paused writes":                    {fault: pausedWrites(1400 * time.Millisecond), dials: 1},
+		"a stall beyond the timeout":       {fault: stall(2400 * time.Millisecond), dials: 2},
+		"writes paused beyond the timeout": {fault: pausedWrites(2900 * time.Millisecond), dials: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
 				client := n.client(t, &redlock.Options{Polling: true}) // a queue would need a connection of its own
-				n.beginAtOnce(fault)
+				n.beginAtOnce(c.fault)
 
 				var callers sync.WaitGroup
 				for i := range 30 {
@@ -158,7 +170,7 @@ func TestASlowOnlyNodeGetsOneMoreDial(t *testing.T) {
 					time.Sleep(130 * time.Millisecond)
 				}
 				callers.Wait()
-				assert.EqualValues(t, 2, n.dials.Load())
+				assert.Equal(t, 1+c.dials, n.dials.Load())
 			})
 		})
 	}
@@ -207,5 +219,74 @@ func TestACommandThatIsNotRepeatedWaitsForItsSlowConnection(t *testing.T) {
 		n.beginAtOnce(slowConnection(900 * time.Millisecond))
 		_, err = client.TryAcquire(t.Context(), "other", time.Minute, func(o *redlock.Options) { o.NodeTimeout = time.Second })
 		require.NoError(t, err)
+	})
+}
+
+func TestACallWithItsOwnTimeoutOutlastsPausedWritesOnAWrappedNode(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.wrappedClient(t)
+		n.beginAtOnce(pausedWrites(1400 * time.Millisecond))
+		_, err := client.TryAcquire(t.Context(), lockName, time.Minute, func(o *redlock.Options) { o.NodeTimeout = 2 * time.Second })
+		require.NoError(t, err)
+	})
+}
+
+func TestAHungWrappedNodeIsAnOutageAfterItsTimeout(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.wrappedClient(t)
+		n.servers[0].Hang()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := client.Acquire(ctx, lockName, time.Minute)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+	})
+}
+
+func TestADelayedSetDoesNotBringAReleasedKeyBack(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		n.beginAtOnce(slowConnection(700 * time.Millisecond))
+		require.NoError(t, mustAcquire(t, client, time.Minute).Release(t.Context()))
+		require.NoError(t, client.Shutdown(t.Context()))
+
+		time.Sleep(time.Second)
+		assert.Empty(t, n.servers[0].Keys())
+	})
+}
+
+// A lingerConn reports the calls of SetLinger.
+type lingerConn struct {
+	net.Conn
+	calls chan<- int
+}
+
+func (c lingerConn) SetLinger(seconds int) error {
+	c.calls <- seconds
+	return nil
+}
+
+func TestTheKernelDoesNotRetransmitOnAnOvertakenConnection(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		lingers := make(chan int, 10)
+		server := n.servers[0].Options()
+		server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := n.dial(ctx, 0)
+			return lingerConn{conn, lingers}, err
+		}
+		client, err := redlock.New([]*redis.Options{server}, nil)
+		require.NoError(t, err)
+		defer client.Close()
+
+		n.beginAt(1, deadConnection)
+		mustAcquire(t, client, time.Minute)
+		require.Len(t, lingers, 1)
+		assert.Zero(t, <-lingers)
+	})
+}
+
+func TestShortStallsOpenNoConnection(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		useLock(t, n, 3*time.Second, func(string) { n.beginAtOnce(stall(120 * time.Millisecond)) })
+		assert.EqualValues(t, 1, n.dials.Load())
 	})
 }

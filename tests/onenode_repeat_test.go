@@ -119,34 +119,39 @@ func TestAReleaseOnOneNodeOutlastsABriefFaultAfterItsContextHasEnded(t *testing.
 	}
 }
 
+// useOtherCalls makes the retried calls that useLock omits. The client needs Fencing.
+func useOtherCalls(t *testing.T, client *redlock.Client) {
+	ctx := t.Context()
+	require.NoError(t, client.Ping(ctx))
+	require.NoError(t, client.RaiseFence(ctx, lockName, 1))
+
+	ticket, err := mustAcquire(t, client, time.Minute).Detach()
+	require.NoError(t, err)
+	_, err = client.Leader(ctx, lockName)
+	require.NoError(t, err)
+	require.NoError(t, client.ReleaseTicket(ctx, ticket))
+
+	set, err := client.TryAcquireAll(ctx, []string{"a", "b"}, time.Minute, redlock.HoldAtLeast(time.Minute))
+	require.NoError(t, err)
+	require.NoError(t, set.Release(ctx))
+
+	job, err := once.New(client, "job", once.Day, nil)
+	require.NoError(t, err)
+	runs := 0
+	for range 2 {
+		require.NoError(t, job.Do(ctx, func(context.Context, once.Period, *redlock.Lock) error {
+			runs++
+			return nil
+		}))
+	}
+	assert.Equal(t, 1, runs)
+}
+
 func TestOtherCallsOnOneNodeOutlastABriefFaultAtAnyCommand(t *testing.T) {
 	for name, fault := range briefFaults {
 		t.Run(name, func(t *testing.T) {
 			forEachCommand(t, fault, func(t *testing.T, n *network) {
-				ctx, client := t.Context(), n.client(t, &redlock.Options{Fencing: true})
-				require.NoError(t, client.Ping(ctx))
-				require.NoError(t, client.RaiseFence(ctx, lockName, 1))
-
-				ticket, err := mustAcquire(t, client, time.Minute).Detach()
-				require.NoError(t, err)
-				_, err = client.Leader(ctx, lockName)
-				require.NoError(t, err)
-				require.NoError(t, client.ReleaseTicket(ctx, ticket))
-
-				set, err := client.TryAcquireAll(ctx, []string{"a", "b"}, time.Minute, redlock.HoldAtLeast(time.Minute))
-				require.NoError(t, err)
-				require.NoError(t, set.Release(ctx))
-
-				job, err := once.New(client, "job", once.Day, nil)
-				require.NoError(t, err)
-				runs := 0
-				for range 2 {
-					require.NoError(t, job.Do(ctx, func(context.Context, once.Period, *redlock.Lock) error {
-						runs++
-						return nil
-					}))
-				}
-				assert.Equal(t, 1, runs)
+				useOtherCalls(t, n.client(t, &redlock.Options{Fencing: true}))
 			})
 		})
 	}
@@ -191,7 +196,7 @@ func TestARepeatedAcquisitionDoesNotTakeItsDelayedKeyForAHolder(t *testing.T) {
 
 func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
 	for _, reply := range []string{"LOADING data", "READONLY replica"} {
-		for length := time.Second; length < 5*time.Second; length += 170 * time.Millisecond {
+		for length := oneNodeRetryFor + 100*time.Millisecond; length < 7*time.Second; length += 170 * time.Millisecond {
 			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
 				client := n.client(t, nil)
 				lock := mustAcquire(t, client, time.Minute)
@@ -205,70 +210,4 @@ func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestWhichErrorsAreRetried(t *testing.T) {
-	const threeRetries = 150 * time.Millisecond
-	explicit := func(o *redlock.Options) { o.NodeTimeout = nodeTimeout }
-	for name, c := range map[string]struct {
-		nodes int
-		opts  redlock.Options
-		call  redlock.CallOption
-		reply string
-		want  time.Duration
-	}{
-		"LOADING":                  {nodes: 1, reply: "LOADING data", want: threeRetries},
-		"CLUSTERDOWN":              {nodes: 1, reply: "CLUSTERDOWN The cluster is down", want: threeRetries},
-		"OOM":                      {nodes: 1, reply: "OOM command not allowed"},
-		"MISCONF":                  {nodes: 1, reply: "MISCONF cannot persist"},
-		"BUSY":                     {nodes: 1, reply: "BUSY running a script"},
-		"NOPERM":                   {nodes: 1, reply: "NOPERM no permissions"},
-		"two nodes":                {nodes: 2, reply: "LOADING data"},
-		"a timeout for the client": {nodes: 1, opts: redlock.Options{NodeTimeout: time.Second}, reply: "LOADING data"},
-		"a timeout for the call":   {nodes: 1, call: explicit, reply: "LOADING data"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withNetwork(t, c.nodes, 0, func(t *testing.T, n *network) {
-				ctx, client := t.Context(), n.client(t, &c.opts)
-				lock, err := client.TryAcquire(ctx, lockName, time.Minute, c.call)
-				require.NoError(t, err)
-				n.beginAtOnce(errorReplies(c.reply, time.Hour))
-
-				for i, call := range []func(){
-					func() { _, err = client.TryAcquire(ctx, "other", time.Minute, c.call) },
-					func() {
-						_, err = client.Acquire(ctx, "other", time.Minute, c.call, func(o *redlock.Options) { o.Attempts = 1 })
-					},
-					func() { err = lock.Extend(ctx, time.Minute) },
-					func() { err = lock.Release(ctx) },
-				} {
-					assert.Equal(t, c.want, durationOf(call), "call %d", i)
-					assert.ErrorIs(t, err, redlock.ErrNoQuorum)
-					assert.ErrorContains(t, err, c.reply)
-				}
-			})
-		})
-	}
-}
-
-func TestALimitEndsTheRetries(t *testing.T) {
-	const limit = 70 * time.Millisecond
-	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
-		client := n.client(t, nil)
-		lock := mustAcquire(t, client, time.Minute)
-		n.beginAtOnce(errorReplies("LOADING data", time.Hour))
-
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		defer cancel()
-		var err error
-		assert.Equal(t, limit, durationOf(func() { err = lock.Extend(ctx, time.Minute) }))
-		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
-		assert.ErrorIs(t, err, context.DeadlineExceeded)
-
-		ticket, err := lock.Detach()
-		require.NoError(t, err)
-		assert.Equal(t, limit, durationOf(func() { _, err = client.Resume(t.Context(), ticket, time.Minute, redlock.WaitAtMost(limit)) }))
-		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
-		assert.NotErrorIs(t, err, context.DeadlineExceeded)
-	})
 }

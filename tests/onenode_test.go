@@ -156,10 +156,10 @@ func TestHowLongAHungNodeMayTake(t *testing.T) {
 		ttl   time.Duration
 		want  time.Duration
 	}{
-		"a long TTL":             {nodes: 1, ttl: time.Hour, want: 3 * time.Second},
+		"a long TTL":             {nodes: 1, ttl: time.Hour, want: oneNodeTimeout},
 		"a short TTL":            {nodes: 1, ttl: time.Second, want: 900*time.Millisecond - driftOf(time.Second)},
-		"a short ConnectTimeout": {nodes: 1, opts: redlock.Options{ConnectTimeout: nodeTimeout}, ttl: time.Hour, want: 3 * time.Second},
-		"another call option":    {nodes: 1, call: redlock.HoldAtLeast(time.Second), ttl: time.Hour, want: 3 * time.Second},
+		"a short ConnectTimeout": {nodes: 1, opts: redlock.Options{ConnectTimeout: nodeTimeout}, ttl: time.Hour, want: oneNodeTimeout},
+		"another call option":    {nodes: 1, call: redlock.HoldAtLeast(time.Second), ttl: time.Hour, want: oneNodeTimeout},
 		"two nodes":              {nodes: 2, ttl: time.Hour, want: nodeTimeout},
 		"set for the client":     {nodes: 1, opts: redlock.Options{NodeTimeout: nodeTimeout}, ttl: time.Hour, want: nodeTimeout},
 		"set for the call":       {nodes: 1, call: setTo(nodeTimeout), ttl: time.Hour, want: nodeTimeout},
@@ -168,6 +168,7 @@ func TestHowLongAHungNodeMayTake(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNetwork(t, c.nodes, 0, func(t *testing.T, n *network) {
+				c.opts.RetryFor = -1
 				client := n.client(t, &c.opts)
 				n.servers[0].Hang()
 				var err error
@@ -177,6 +178,14 @@ func TestHowLongAHungNodeMayTake(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheRetriesOnAHungOnlyNodeEndAfterThreeSeconds(t *testing.T) {
+	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		n.servers[0].Hang()
+		assertRetriedFor(t, oneNodeRetryFor, failingTry(t, client, lockName))
+	})
 }
 
 func TestTestClientsKeepTheShortTimeoutWithOneNode(t *testing.T) {
@@ -381,9 +390,62 @@ func TestAProcessThatExitsDuringAStallOfItsOnlyNodeHasSentItsDeletes(t *testing.
 						})
 					}))
 					require.Error(t, client.Shutdown(shortContext(t)))
-					assert.EqualValues(t, 2, sent.Load(), "the unanswered command and its delete")
+					assert.Contains(t, []int32{2, 3}, sent.Load(), "the unanswered command and its delete, which cleanup may repeat")
 				})
 			})
 		}
 	}
+}
+
+func TestALongStallDoesNotUseUpTheValidity(t *testing.T) {
+	const ttl = 3 * time.Second
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		n.beginAtOnce(stall(2300 * time.Millisecond))
+		lock, err := client.Acquire(t.Context(), lockName, ttl)
+		require.NoError(t, err)
+		assert.Greater(t, lock.Remaining(), ttl*9/10)
+	})
+}
+
+func TestTheTimeoutOfOneNodeGrowsWithItsLatency(t *testing.T) {
+	for _, latency := range []time.Duration{1600 * time.Millisecond, 2 * time.Second, 2800 * time.Millisecond} {
+		for _, target := range []string{"acquire", "extend", "keep alive", "release"} {
+			t.Run(fmt.Sprintf("%v from %s", latency, target), func(t *testing.T) {
+				withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+					useLock(t, n, 30*time.Second, func(step string) {
+						if step == target {
+							n.beginAtOnce(addedLatency(latency))
+						}
+					})
+				})
+			})
+		}
+	}
+}
+
+func TestAFollowerReportsAHungOnlyNodeAfterThreeReads(t *testing.T) {
+	withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
+		holdDirectly(t, n)
+		began := time.Now()
+		for _, err := range n.client(t, nil).FollowLeader(t.Context(), lockName) {
+			if err != nil {
+				require.ErrorIs(t, err, redlock.ErrNoQuorum)
+				break
+			}
+			n.servers[0].Hang()
+		}
+		assert.Less(t, time.Since(began), 4*oneNodeTimeout, "includes the poll interval and the handover")
+	})
+}
+
+func TestOneNodeIsNotSplitIfItsHolderLeavesBeforeTheRollback(t *testing.T) {
+	const roundTrip = 16 * time.Millisecond
+	withNetwork(t, 1, roundTrip, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		holdDirectly(t, n)
+		time.AfterFunc(roundTrip, func() { n.servers[0].Delete(lockName) })
+		_, err := client.AcquireAll(t.Context(), []string{lockName}, time.Minute, redlock.WaitAtMost(roundTrip*5/2))
+		requireClass(t, redlock.ErrHeld, err)
+	})
 }

@@ -31,7 +31,7 @@ var cleanupMutants = []Mutant{
 	},
 	{
 		Name: "no-hunt", Breaks: "background cleanup does not retry a delete that got no reply",
-		Edits:  []Edit{{"Token.record", "e.Reap", "e.Reap && hit(false)"}},
+		Edits:  []Edit{{"Entry.Record", "e.recordRelease(v, current)", "e.recordRelease(v, current) && hit(false)"}},
 		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
 	},
 	{

@@ -48,7 +48,7 @@ var keepAliveMutants = []Mutant{
 	},
 	{
 		Name: "failed-extension-waits", Breaks: "a failed renewal is retried only after the full renewal interval",
-		Edits:  []Edit{{"Schedule.Failed", "min(s.interval(t), max((state.LostAt-now)/4, minRetryDelay))", "hit(s.interval(t))"}},
+		Edits:  []Edit{{"Schedule.Failed", "min(s.interval(t), state.RetryDelay(now))", "hit(s.interval(t))"}},
 		Trials: byTest("TestAFailedExtensionIsTriedAgainSooner"), Killers: []string{killTest},
 	},
 	{

@@ -100,7 +100,7 @@ func onWire(plans ...string) (trials []Trial) {
 // Catalog returns all mutants.
 func Catalog() []Mutant {
 	return slices.Concat(
-		quorumMutants, tokenMutants, validityMutants, optionsMutants, contentionMutants,
+		quorumMutants, tokenMutants, validityMutants, optionsMutants, retryForMutants, contentionMutants,
 		retryMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
 		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
 		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
