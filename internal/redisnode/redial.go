@@ -20,7 +20,7 @@ const (
 // A redial decides when a sender dials again, and which error requests get until then. It does no
 // I/O, and is guarded by the sender's mutex.
 //
-// The backoff doubles after each failure, up to a second, and is reset when a new connection
+// The backoff grows after each failure, up to a second, and is reset when a new connection
 // answers a command. Each pause has a jitter of ±50%, so that clients that see the same stall do
 // not all reconnect at the same moment.
 type redial struct {
@@ -125,7 +125,7 @@ func (r *redial) dialSucceeded(took time.Duration) {
 
 // dialFailed records a failed dial.
 func (r *redial) dialFailed(err error, now time.Time) {
-	r.backOff(err, now, maxRedial)
+	r.backOff(err, now, min(2*r.pause, maxRedial))
 	r.silentAt = time.Time{}
 	if isTimeout(err) || errors.Is(err, errNotConnected) {
 		r.silentAt = now
@@ -144,8 +144,9 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	useless := unproven && !errors.Is(err, errHungUp)
 	switch {
 	case isReply(err):
-		// Even Connect waits for this backoff, so it must stay below a second with its jitter.
-		r.backOff(err, now, maxRedial/2)
+		// Even Connect waits for this backoff, so it must stay below a second with its jitter. It
+		// grows slowly, because a few quick retries must not use up the time of a lock.
+		r.backOff(err, now, min(r.pause*7/5, maxRedial/2))
 		r.replied, r.soonest = true, r.until
 	case useless && r.pause > 0: // a repeated failure, but the server is reachable: pause briefly
 		r.failed, r.replied = err, false
@@ -159,9 +160,9 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	}
 }
 
-func (r *redial) backOff(err error, now time.Time, limit time.Duration) {
+func (r *redial) backOff(err error, now time.Time, pause time.Duration) {
 	r.failed = err
-	r.pause = min(max(2*r.pause, minRedial), limit)
+	r.pause = max(pause, minRedial)
 	r.until = now.Add(jitter(r.pause))
 }
 

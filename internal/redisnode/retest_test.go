@@ -104,3 +104,15 @@ func TestConnectionToADemotedMasterIsReplaced(t *testing.T) {
 		})
 	}
 }
+
+func TestAFewRetriesOnAReplicaKeepTheBackoffShort(t *testing.T) {
+	withStub(t, stubConfig{}, func(t *testing.T, s *stub, p *peer) {
+		for range 6 {
+			require.ErrorContains(t, s.refused(t, p, "-READONLY replica\r\n"), "READONLY")
+			time.Sleep(170 * time.Millisecond)
+			require.NoError(t, s.Connect(t.Context()))
+			p = <-s.peers
+		}
+		s.serve(t, p)
+	})
+}
