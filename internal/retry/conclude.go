@@ -65,8 +65,10 @@ func (l *Loop) cutShort(f Failure) *Failure {
 		f.Class = NoQuorum // SkipHeld needs proof of a holder
 	case f.Holder.Known:
 		f.Class = Held // the value may have a holder, which Split would deny
-	case len(f.Replies) == 1 && !f.Replies[0].Found.Known:
-		f.Class = Held // one node cannot be split, so its holder has released it since
+	case len(f.Replies) == 1 && !f.Replies[0].Found.Known && !l.planner.Confirm:
+		// One node cannot be split, so its key has been deleted since. That key may have been a failed
+		// attempt's, for which SkipHeld must not skip a job.
+		f.Class = Held
 	default:
 		f.Class = Split
 	}
