@@ -28,8 +28,11 @@ const (
 //     After a node has lost its scripts, each command may need a NOSCRIPT retry.
 //
 // Each call may first wait up to ConnectTimeout for connections if the network is unreliable, or if
-// the nodes, the network or the client had a fault during the call or the second before it. The
-// check skips calls during which their client had a fault. In real time each call may take 4 s
+// the nodes, the network or the client had a fault during the call or the second before it. In
+// those cases, and without Header.Quick, a try may find no quorum, so the last try may start RetryFor
+// later. Retries never extend the time after the end of a context.
+//
+// The check skips calls during which their client had a fault. In real time each call may take 4 s
 // longer.
 func Durations(h *history.History) Findings { return newIndex(h).durations() }
 
@@ -50,6 +53,13 @@ func (x *index) durations() (wrong Findings) {
 		}
 		return x.Connect
 	}
+	retrying := func(client int, s history.Span) time.Duration {
+		if x.Reliable && x.Quick && isCalm(client, s) {
+			return 0
+		}
+		return x.RetryFor
+	}
+
 	for i := range x.Calls {
 		c := &x.Calls[i]
 		if c.Outcome == history.Crashed {
@@ -71,7 +81,8 @@ func (x *index) durations() (wrong Findings) {
 			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, finish, "ignored its cancelled context and kept acquiring")
 		}
 		if c.Try {
-			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*(x.Timeout+x.maxDelay(c))+(settleTries-1)*x.RetryMax), "was acquiring")
+			series := settleTries*(x.Timeout+x.maxDelay(c)) + (settleTries-1)*x.RetryMax
+			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(retrying(c.Client, c.Span)+series), "was acquiring")
 		}
 	}
 	for i := range x.Events {
@@ -82,9 +93,9 @@ func (x *index) durations() (wrong Findings) {
 		s := history.Span{From: e.Called, To: e.At}
 		switch e.Kind {
 		case history.Extended:
-			judge(e, s, 3*(x.Timeout+connecting(e.Client, s)), "was extending")
+			judge(e, s, 3*(x.Timeout+connecting(e.Client, s)+retrying(e.Client, s)), "was extending")
 		case history.Released:
-			judge(e, s, releaseLimit(e)+connecting(e.Client, s), "was releasing")
+			judge(e, s, releaseLimit(e)+connecting(e.Client, s)+retrying(e.Client, s), "was releasing")
 		}
 	}
 	wrong.sort()

@@ -24,6 +24,8 @@ func TestHowLongCallsMayTake(t *testing.T) {
 	extended := func() *story { return keptBy(5).extends(200, history.OK, 190) }
 	contended := func(client int) *story { return keptBy(5).tries(150, client).fails(190, client, history.IsHeld, 1) }
 	after := func(fault string) *story { return keptBy(5).fault(100, fault, 1, 0).heals(100, fault, 1, 0) }
+	retries := func(h *history.Header) { h.RetryFor, h.Quick = ms(400), false }
+	quick := func(h *history.Header) { h.Quick = true }
 	for _, test := range []struct {
 		story       string
 		exact, real int // the expected findings in simulated time and in real time
@@ -60,6 +62,14 @@ func TestHowLongCallsMayTake(t *testing.T) {
 		{"a release with a NOSCRIPT retry", 0, 0, release(after(plan.NoScript), 2000, 2100)},
 		{"a release that outlasts a NOSCRIPT retry", 1, 0, release(after(plan.NoScript), 2000, 2110)},
 		{"a release long after another fault", 1, 0, release(after(plan.Kill), 2000, 2100)},
+		{"a try with retries", 0, 0, tried(4300).with(retries)},
+		{"a try that outlasts its retries", 1, 0, tried(4400).with(retries)},
+		{"retries after the end of the context", 1, 0, endsAt(260).with(retries)},
+		{"three extensions with retries", 0, 0, keptBy(5).extends(1370, history.OK, 20).with(retries)},
+		{"an extension that outlasts those retries", 1, 0, keptBy(5).extends(1400, history.OK, 20).with(retries)},
+		{"a release with retries", 0, 0, release(keptBy(5), 200, 650).with(retries)},
+		{"a release that outlasts its retries", 1, 0, release(keptBy(5), 200, 660).with(retries)},
+		{"a release that retries on healthy nodes", 1, 0, release(keptBy(5), 200, 260).with(retries).with(quick)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.exact, check.Durations(&test.s.History).Count, "%v", test.s)

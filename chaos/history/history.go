@@ -93,6 +93,9 @@ type Header struct {
 	Forget   []string        `json:"forget,omitempty"`    // names of the faults that erase a node's fencing counters
 	PlanData json.RawMessage `json:"plan_data,omitempty"` // the plan as JSON, for replay
 
+	// RetryFor is the clients' option. It is zero if their calls do not retry in an outage.
+	RetryFor time.Duration `json:"retry_for,omitempty"`
+
 	// RestartGuard is the clients' option, and MinUptime is RestartGuard plus its drift
 	// allowance. Both are zero if the guard is off.
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`

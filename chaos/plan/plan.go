@@ -43,7 +43,7 @@ type Plan struct {
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`
 	LossGuard    time.Duration `json:"loss_guard,omitempty"`
 
-	// Slowdown multiplies the clients' NodeTimeout, RetryMin and RetryMax; 0 means 1.
+	// Slowdown multiplies the clients' NodeTimeout, RetryFor, RetryMin and RetryMax; 0 means 1.
 	Slowdown int `json:"slowdown,omitempty"`
 
 	Network Network `json:"network"`

@@ -99,6 +99,7 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		// With this TCPKeepAlive, clients check a connection with PING after half the idle timeout.
 		g, err := newGroup(ctx, i, i%2 == 1, delay, s.idle(), a, &redlock.Options{
 			NodeTimeout: s.NodeTimeout, TCPKeepAlive: 3 * s.idle(),
+			RetryFor: 8 * s.NodeTimeout, // the ratio of the defaults
 		})
 		if err != nil {
 			return nil, err

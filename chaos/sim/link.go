@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // The errors that connections end with.
 var (
 	errRefused = errors.New("connection refused")
-	errReset   = errors.New("connection reset by peer")
+	errReset   = &net.OpError{Op: "read", Err: errors.New("connection reset by peer")} // clients retry after socket errors
 )
 
 // A link is a client's [node.Node] for one server. It has one connection at a time, which delivers

@@ -206,7 +206,7 @@ func (r *run) header() history.Header {
 		Format: history.Format, Plan: r.Plan.Name, Class: r.Plan.Class, Expect: r.Plan.Expect, Seed: r.Seed,
 		Nodes: r.Plan.Nodes, Quorum: r.Plan.Quorum(), Clients: r.Plan.Clients, Length: r.Plan.Length,
 		Attempts: int(r.Attempts.Load()), Drift: r.Options.Drift.Factor, MaxTTL: r.Plan.MaxTTL(),
-		Bound: r.bound(), Clean: r.clean(), Timeout: r.Options.NodeTimeout,
+		Bound: r.bound(), Clean: r.clean(), Timeout: r.Options.NodeTimeout, RetryFor: r.Options.RetryFor,
 		Reliable: r.Plan.Network.IsReliable(), Prompt: r.Plan.IsPrompt(), Quick: r.Plan.IsQuick(r.Options.NodeTimeout),
 		MaxCost: r.Plan.MaxCost, MaxWait: r.Plan.MaxWait,
 		Margin: r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),

@@ -68,7 +68,7 @@ type Progress interface {
 // Options returns the options of a plan's clients.
 func Options() redlock.Options {
 	return redlock.Options{
-		NodeTimeout: 50 * time.Millisecond, ConnectTimeout: 5 * time.Second,
+		NodeTimeout: 50 * time.Millisecond, RetryFor: 400 * time.Millisecond, ConnectTimeout: 5 * time.Second,
 		RetryMin: 10 * time.Millisecond, RetryMax: 500 * time.Millisecond,
 		TCPKeepAlive: 3 * time.Second, // an idle connection is checked after 0.5 s instead of the default 5 s
 	}
@@ -81,6 +81,7 @@ func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	r.Options.Drift, r.Options.RestartGuard, r.Options.LossGuard = &drift, p.RestartGuard, p.LossGuard
 	usual, slowdown := Options(), time.Duration(max(p.Slowdown, 1))
 	r.Options.NodeTimeout = slowdown * usual.NodeTimeout
+	r.Options.RetryFor = slowdown * usual.RetryFor
 	r.Options.RetryMin, r.Options.RetryMax = slowdown*usual.RetryMin, slowdown*usual.RetryMax
 	r.dice = chance.Dice(seed).ForText("traffic")
 	r.Over.Store(false)
