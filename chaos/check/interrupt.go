@@ -63,7 +63,7 @@ func (x *index) missingClasses() (wrong Findings) {
 			switch {
 			case x.hidesOutage(l, c):
 				why = "its client knew of an outage"
-			case mustKnow && c.Class == history.Context && !x.wonAtDeadline(l, c):
+			case mustKnow && c.Class == history.Context && !x.wonAtDeadline(l, c) && !x.reachedNameLate(c):
 				why = "a healthy quorum had time to reply"
 			case mustKnow && c.Class == history.IsSplit && x.wasHeldThroughout(l, c.Span):
 				why = "the lock was held throughout"
@@ -86,6 +86,26 @@ func (x *index) missingClasses() (wrong Findings) {
 func (x *index) wonAtDeadline(l *history.Lock, c *history.Call) bool {
 	hadToRelease := c.Set != 0 && c.To > c.Ends
 	return hadToRelease && !x.wasHeldThroughout(l, c.Span) && x.hadQuorum(c, c.Ends, x.keysByToken())
+}
+
+// reachedNameLate reports whether c belongs to a set with SkipHeld that won an earlier name too late to
+// learn anything about c's name. Other sets report the former holder of that earlier name, but with
+// SkipHeld the caller would then skip a job that nobody is running.
+func (x *index) reachedNameLate(c *history.Call) bool {
+	skips := func(e history.Event) bool { return e.Call == c.Number && e.Text == interrupt.SkipHeld }
+	if c.Set == 0 || !slices.ContainsFunc(x.Events, skips) {
+		return false
+	}
+
+	recent := map[string][]history.Key{}
+	for _, k := range x.Keys() {
+		if !x.hadTimeForEvidence(history.Span{From: k.From, To: c.To}) {
+			recent[k.Token] = append(recent[k.Token], k)
+		}
+	}
+	return slices.ContainsFunc(x.Calls, func(earlier history.Call) bool {
+		return earlier.Set == c.Set && earlier.Name < c.Name && x.hadQuorum(&earlier, c.Ends, recent)
+	})
 }
 
 // hidesOutage reports whether c failed to report an outage that its client knew of.

@@ -1,6 +1,7 @@
 package check_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,6 +60,34 @@ func TestTheErrorOfACallThatRanOutOfTimeMustBeTrue(t *testing.T) {
 			for _, name := range []string{refusals, outages, deadlines} {
 				require.Equal(t, name == test.failedCheck, statuses[name] == check.Failed, "%s\n%v", name, s)
 			}
+		})
+	}
+}
+
+func TestASetWithSkipHeldNeedsTimeForEvidenceAfterWinningAName(t *testing.T) {
+	for _, test := range []struct {
+		name, option string
+		wonAt        int
+		fails        bool
+	}{
+		{name: "won late", option: interrupt.SkipHeld, wonAt: 490},
+		{name: "won early", option: interrupt.SkipHeld, wonAt: 110, fails: true},
+		{name: "won late without SkipHeld", wonAt: 490, fails: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := down(0).with(reliable)
+			first, second := s.name, s.name+"-next"
+			for i, name := range []string{first, second} {
+				s.then(100, history.Event{Kind: history.Begin, Client: 1, Name: name, Call: i + 1, Set: 1, Until: ms(500), Text: test.option})
+			}
+			s.votes(test.wonAt, 1, 2, 3)
+			s.then(500, history.Event{Kind: history.Failed, Client: 1, Name: first, Call: 1, Set: 1, Class: history.Sibling})
+			s.then(500, history.Event{Kind: history.Failed, Client: 1, Name: second, Call: 2, Set: 1, Class: history.Context, Text: interrupt.NoEvidence})
+
+			failed := slices.ContainsFunc(check.Judge(&s.calm(600).History, history.Floors{}).Checks, func(o check.Outcome) bool {
+				return o.Name == "errors at a deadline" && o.Status == check.Failed
+			})
+			require.Equal(t, test.fails, failed, "%v", s)
 		})
 	}
 }

@@ -18,6 +18,10 @@ const (
 	KnownOutage = "out of time, in a known outage"
 )
 
+// SkipHeld is the Text of the Begin event of a call with that option, which restricts the errors of an
+// interrupted set.
+const SkipHeld = "SkipHeld"
+
 // IsMark reports whether the Text of an event is one of the marks.
 func IsMark(text string) bool {
 	return text == OutOfTime || text == NoEvidence || text == Delayed || text == KnownOutage

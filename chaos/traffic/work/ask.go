@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/clock"
@@ -35,10 +36,19 @@ func (c *Client) beginCall(dice chance.Dice) *callArgs {
 }
 
 func (c *Client) begin(a *callArgs) {
-	c.record(history.Event{
-		Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(a.options), Until: a.ends,
+	var o redlock.Options
+	for _, set := range a.options {
+		set(&o)
+	}
+
+	e := history.Event{
+		Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(&o), Until: a.ends,
 		Ticket: a.ticket, Set: a.set,
-	})
+	}
+	if o.SkipHeld {
+		e.Text = interrupt.SkipHeld
+	}
+	c.record(e)
 }
 
 // draw returns random arguments for a call, following the plan's Traffic.
@@ -86,11 +96,7 @@ func (c *Client) draw(dice chance.Dice, try bool) *callArgs {
 var cancelAfter = plan.Span{Min: 0, Max: 120 * time.Millisecond}
 
 // polls reports whether Acquire with these options does not queue.
-func polls(options []redlock.CallOption) bool {
-	var o redlock.Options
-	for _, set := range options {
-		set(&o)
-	}
+func polls(o *redlock.Options) bool {
 	return o.Polling || o.SkipHeld || o.Attempts > 0
 }
 
