@@ -51,6 +51,7 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	}
 	if s.nodes > 1 { // one node keeps the defaults, with which a call can end before its first timeout
 		opts.NodeTimeout = modelNodeTimeout
+		opts.RetryFor = modelRetryFor
 		opts.ConnectTimeout = 10 * modelNodeTimeout
 		opts.RetryMax = 400 * time.Millisecond
 	}

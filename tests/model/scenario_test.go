@@ -14,6 +14,7 @@ const (
 	modelLength      = 6 * time.Second // callers start operations for this long
 	modelLatency     = 4 * time.Millisecond
 	modelNodeTimeout = 30 * time.Millisecond
+	modelRetryFor    = 8 * modelNodeTimeout // the ratio of the defaults
 	modelStopMargin  = 10 * time.Millisecond
 	modelLongestTTL  = 2500 * time.Millisecond
 	modelGuard       = 800 * time.Millisecond // the longest TTL with the guards
