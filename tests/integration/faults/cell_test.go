@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A cell is one test case: an operation that runs while a fault affects some of the nodes.
@@ -13,6 +14,8 @@ type cell struct {
 	targets targets
 	n       int // number of nodes
 	variant variant
+
+	retryFor time.Duration // the client's RetryFor, or 0 for no retries
 }
 
 // An operation is the client behavior that a cell tests, such as an acquisition.
@@ -74,8 +77,12 @@ func (t *targets) has(node int) bool { return slices.Contains(t.nodes, node) }
 
 // String returns the cell's name, whose parts are separated by slashes.
 func (c *cell) String() string {
+	variant := c.variant.name
+	if c.retryFor == 0 {
+		variant += "-no-retries"
+	}
 	return strings.Join([]string{
-		c.op.name, c.fault.name, c.targets.name, fmt.Sprint(c.n), c.targets.which, c.variant.name,
+		c.op.name, c.fault.name, c.targets.name, fmt.Sprint(c.n), c.targets.which, variant,
 	}, "/")
 }
 
@@ -146,18 +153,28 @@ func (c *cell) usual() bool {
 	if c.variant.name == c.op.variants[0].name {
 		return c.targets.which == "first" || c.targets.name == "quorum"
 	}
+	return c.affectsFirstTwoOfThree()
+}
+
+func (c *cell) affectsFirstTwoOfThree() bool {
 	return c.n == 3 && c.targets.name == "quorum" && c.targets.which == "first"
 }
 
-// cells returns all possible cells.
+// cells returns all possible cells with retries. Those whose fault affects the first two of three nodes
+// also run without retries, like a program that sets only NodeTimeout.
 func cells() []*cell {
+	without := slices.DeleteFunc(cellsWith(0), func(c *cell) bool { return !c.affectsFirstTwoOfThree() })
+	return append(cellsWith(retryFor), without...)
+}
+
+func cellsWith(retryFor time.Duration) []*cell {
 	var all []*cell
 	for _, op := range operations {
 		for i := range faults {
 			for _, n := range []int{3, 5} {
 				for _, t := range targetsOf(n) {
 					for _, v := range op.variants {
-						c := &cell{op: op, fault: &faults[i], targets: t, n: n, variant: v}
+						c := &cell{op: op, fault: &faults[i], targets: t, n: n, variant: v, retryFor: retryFor}
 						if c.possible() {
 							all = append(all, c)
 						}

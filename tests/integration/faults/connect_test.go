@@ -75,6 +75,11 @@ func (r *run) acquireCold() {
 	reached := r.fault.connecting == harmless || r.fault.connecting == slow
 	if r.breaksQuorum(r.fault.command) || r.breaksQuorum(r.fault.connecting) {
 		want = []error{redlock.ErrNoQuorum}
+		if reached {
+			limit += r.retryBudget()
+		} else { // a failed wait for connections is part of the outage
+			limit = max(limit, r.retryBudget())
+		}
 		if r.fault.command == silent {
 			limit += nodeTimeout
 		}

@@ -86,6 +86,8 @@ func (r *run) want(e effect) []error {
 	switch {
 	case !r.breaksQuorum(e):
 		return []error{nil}
+	case r.retryBudget() > 0 && (r.variant.first || r.variant.mid): // a retry outlasts the fault
+		return []error{nil}
 	case r.variant.mid && r.fault.reversible():
 		return []error{nil, redlock.ErrNoQuorum}
 	default:
@@ -93,14 +95,22 @@ func (r *run) want(e effect) []error {
 	}
 }
 
-// limit returns the time limit for one round of commands that suffer the effect e.
+// limit returns the time limit for an operation whose commands suffer the effect e.
 func (r *run) limit(e effect) time.Duration {
 	switch {
 	case !r.breaksQuorum(e):
 		return r.fault.delay // the client does not wait for a minority
 	case e == silent || r.variant.mid && r.fault.reversible():
-		return nodeTimeout
+		return r.retryBudget() + nodeTimeout
 	default:
+		return r.retryBudget()
+	}
+}
+
+// retryBudget returns how long after its first try a call without a quorum may start its last try.
+func (r *run) retryBudget() time.Duration {
+	if !r.fault.isRetried() {
 		return 0
 	}
+	return r.retryFor
 }

@@ -1,6 +1,7 @@
 package faults_test
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
@@ -11,6 +12,7 @@ const (
 	nodeTimeout    = 400 * time.Millisecond
 	connectTimeout = 3 * time.Second // used only by the connect operation
 	retryMax       = 100 * time.Millisecond
+	retryFor       = 3 * nodeTimeout
 	longDelay      = nodeTimeout * 3 / 2   // a delay that exceeds nodeTimeout
 	firstRedial    = 30 * time.Millisecond // the longest backoff after one failed dial
 	shortDelay     = 20 * time.Millisecond
@@ -57,9 +59,25 @@ func (f *fault) reversible() bool {
 // isConfig reports whether the fault is an error reply that the client treats as permanent.
 func (f *fault) isConfig() bool { return f.Reply == "NOPERM" || f.Reply == "MOVED" }
 
+// isRetried reports whether Options.RetryFor applies to a call that the fault leaves without a quorum.
+// It does not apply to refused dials, or to error replies that need an operator.
+func (f *fault) isRetried() bool {
+	switch f.Kind {
+	case proxy.ErrorReply:
+		return slices.Contains([]string{"LOADING", "READONLY", "CLUSTERDOWN", "NOSCRIPT"}, f.Reply)
+	case proxy.Refuse:
+		return f.sever
+	default:
+		return true
+	}
+}
+
 // endsConnections reports whether the fault is an error reply that makes the client reconnect,
 // because the address may lead to a new master.
 func (f *fault) endsConnections() bool { return f.Reply == "READONLY" || f.Reply == "MOVED" }
+
+// onlyDelays reports whether every command still gets its reply while the fault is active.
+func (f *fault) onlyDelays() bool { return f.Kind == proxy.Latency || f.slowOnlyInBulk() }
 
 // slowOnlyInBulk reports whether the fault limits throughput, so that only long messages time out.
 func (f *fault) slowOnlyInBulk() bool {

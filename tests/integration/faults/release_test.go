@@ -2,6 +2,9 @@ package faults_test
 
 import (
 	"context"
+	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/quorumlock/redlock"
 )
@@ -19,7 +22,14 @@ var release = &operation{
 		hit := r.effectOn("EVALSHA")
 		var err error
 		r.withFault(r.limit(hit), "Release", func() { err = lock.Release(context.Background()) })
-		r.checkError("Release", err, r.want(hit)...)
+		want := r.want(hit)
+		if r.retryFor > 0 && r.fault.onlyDelays() { // a late reply can confirm a delete while the call retries
+			want = append(want, nil)
+		}
+		r.checkError("Release", err, want...)
+		if err == nil {
+			assert.LessOrEqual(r, r.holders(lock, func() time.Duration { return 0 }), r.spare(), "nodes with the key")
+		}
 		r.checkError("Err", lock.Err(), redlock.ErrReleased)
 		r.checkNoKeysDuringFault()
 		r.removeFault()

@@ -110,10 +110,10 @@ func (r *run) wantExtended(keyless []int) ([]error, time.Duration) {
 	case denied > r.spare() && (hit == harmless || hit == silent):
 		return []error{redlock.ErrLost}, r.fault.delay
 	case denied > r.spare(): // node errors may end the round before all denials arrive
-		return []error{redlock.ErrLost, redlock.ErrNoQuorum}, 0
+		return []error{redlock.ErrLost, redlock.ErrNoQuorum}, r.retryBudget()
 	case hit == silent:
-		return []error{redlock.ErrNoQuorum}, nodeTimeout
+		return []error{redlock.ErrNoQuorum}, r.retryBudget() + nodeTimeout
 	default:
-		return []error{redlock.ErrNoQuorum}, 0
+		return []error{redlock.ErrNoQuorum}, r.retryBudget()
 	}
 }

@@ -79,7 +79,10 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 		// The client backs off before it reconnects, so it may never identify the holder.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryTime
 	case set == silent && many && visible == 0: // no reachable node shows a possible holder
-		return []error{redlock.ErrNoQuorum}, nodeTimeout
+		if r.variant.first && r.retryFor > 0 { // a retry outlasts the fault
+			return []error{redlock.ErrHeld}, r.retryFor
+		}
+		return []error{redlock.ErrNoQuorum}, r.retryBudget() + nodeTimeout
 	case script == harmless && set == silent:
 		return []error{redlock.ErrHeld}, retryTime
 	case script == harmless && r.fault.endsConnections():
@@ -93,7 +96,9 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 		return []error{redlock.ErrHeld}, retryTime
 	case script == silent:
 		return []error{redlock.ErrNoQuorum}, allTriesTime
+	case script == broken && r.retryFor > 0: // the last rollback may wait for a connection that an earlier try broke
+		return []error{redlock.ErrNoQuorum}, r.retryFor + nodeTimeout
 	default:
-		return []error{redlock.ErrNoQuorum}, 0
+		return []error{redlock.ErrNoQuorum}, r.retryBudget()
 	}
 }

@@ -85,7 +85,8 @@ func (r *run) start() {
 	}
 	var err error
 	r.client, err = redlock.NewFrom(r.nodes, &redlock.Options{
-		NodeTimeout: nodeTimeout, ConnectTimeout: timeout, RetryMax: retryMax, Owner: "sweep", Trace: r.traced.trace(),
+		NodeTimeout: nodeTimeout, RetryFor: r.retryFor, ConnectTimeout: timeout, RetryMax: retryMax,
+		Owner: "sweep", Trace: r.traced.trace(),
 	})
 	require.NoError(r, err)
 	if r.op.name == "connect" {
