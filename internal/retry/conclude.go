@@ -60,15 +60,14 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 
 // cutShort gives a class to an inconclusive vote that the call had no time to repeat.
 func (l *Loop) cutShort(f Failure) *Failure {
+	maySkip := !l.planner.Wait || l.planner.SkipHeld // such a caller needs to have seen a holder
 	switch {
 	case f.Unconfirmed && l.planner.Confirm:
 		f.Class = NoQuorum // SkipHeld needs proof of a holder
 	case f.Holder.Known:
 		f.Class = Held // the value may have a holder, which Split would deny
-	case len(f.Replies) == 1 && !f.Replies[0].Found.Known && !l.planner.Confirm:
-		// One node cannot be split, so its key has been deleted since. That key may have been a failed
-		// attempt's, for which SkipHeld must not skip a job.
-		f.Class = Held
+	case len(f.Replies) == 1 && !f.Replies[0].Found.Known && !maySkip:
+		f.Class = Held // one node cannot be split, so the key in the way has been released since
 	default:
 		f.Class = Split
 	}

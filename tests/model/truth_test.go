@@ -3,7 +3,6 @@
 package model
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -159,20 +158,13 @@ func (m *lockModel) checkSkip(call *modelCall, err error) {
 			copies[c.value]++
 		}
 	}
-
-	// SET does not name the owner of a key, which may be gone when the rollback arrives. A TryAcquire
-	// without time for another attempt then knows only that its one node was taken.
-	ranOut := q.WaitLimit > 0 || errors.Is(err, context.DeadlineExceeded)
-	anonymous := len(m.nodes) == 1 && call.try && ranOut && q.Holder() == ""
-
 	for value, count := range copies {
 		token, owner, _ := strings.Cut(value, "/")
 		h := m.holds[token]
 		live := h != nil && (h.ended == nil || h.endedAt >= call.began)
 		delayed := h == nil && m.scenario.guards && m.extendedAt[token] > call.began
 		named := slices.ContainsFunc(q.Nodes, func(n redlock.NodeResult) bool { return n.Holder == owner })
-		implied := anonymous && (h != nil || owner != call.process.name) // never an earlier attempt of this call
-		if (named || implied) && (live || delayed || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
+		if named && (live || delayed || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
 			return
 		}
 	}
