@@ -290,3 +290,16 @@ func TestShortStallsOpenNoConnection(t *testing.T) {
 		assert.EqualValues(t, 1, n.dials.Load())
 	})
 }
+
+func TestTheDialsThatAHungServerAcceptsDoNotPostponeATimeout(t *testing.T) {
+	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+		n.servers[0].Hang()
+		server, err := redlock.RedisNode(n.servers[0].Options(), nil)
+		require.NoError(t, err)
+		defer server.Close()
+
+		answer := make(chan node.Answer, 1)
+		server.Send(node.NewRequest(&node.Command{Op: node.OpLook, Key: lockName}, oneNodeTimeout, func(a node.Answer) { answer <- a }))
+		assert.Equal(t, oneNodeTimeout, durationOf(func() { assert.ErrorIs(t, (<-answer).Err, node.ErrTimeout) }))
+	})
+}

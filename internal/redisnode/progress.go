@@ -34,7 +34,10 @@ func (s *sender) dialProgressed(step dialStep) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if step == replied || !s.redial.isUnresponsive(now) {
+
+	// A hung server accepts every parallel dial, which would postpone a long timeout again and again.
+	mayHang := s.redial.isUnresponsive(now) || len(s.redial.dials) > 1
+	if step == replied || !mayHang {
 		s.redial.progress = now
 	}
 }
