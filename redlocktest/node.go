@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +17,16 @@ import (
 // Errors that a real server or its network would cause.
 var (
 	errRefused = errors.New("connection refused")
-	errReset   = errors.New("connection reset by peer")
+	errReset   = resetError{}
 	errExpire  = errors.New("ERR invalid expire time")
 	errNoFence = errors.New("ERR no fence is left")
 )
+
+// A resetError wraps the error of a closed socket, so that clients retry as after a real reset.
+type resetError struct{}
+
+func (resetError) Error() string { return "connection reset by peer" }
+func (resetError) Unwrap() error { return net.ErrClosed }
 
 // Node is an in-memory [node.Node] that simulates one Redis master. Faults can be injected and
 // cleared at any time, even while requests are in flight.
