@@ -68,9 +68,13 @@ The counts assume no minimum hold.
 
 Without -rtt, plan measures the write latency of the nodes in -nodes. It
 writes a probe key (the prefix plus "redlock-doctor:...") to each node and
-then deletes it. If -nodes has only one node, plan leaves the node timeout
-unset, also with -rtt. The default then waits up to 3s and retries brief
-failures, and any explicit value turns that off.
+then deletes it.
+
+Setting a node timeout turns off the retries after brief failures. The Go
+options therefore also set RetryFor, and the command line has -node-timeout
+only if the default of 50ms is too short. If -nodes has only one node, plan
+leaves the node timeout unset, also with -rtt. The default is then 1.5s, with
+retries for 3s.
 
 TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
 before an extension is due, and nodes are assumed to fail independently. The

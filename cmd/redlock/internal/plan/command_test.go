@@ -25,7 +25,7 @@ func TestThePlanForTheExampleOfTheHelp(t *testing.T) {
 
 func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"-rtt 2ms -outage 1m -crash-wait 1m", "lower -outage to 34.1s"},
+		{"-rtt 2ms -outage 1m -crash-wait 1m", "lower -outage to 33.9s"},
 		{"-rtt 2", "unit"},
 		{"-rtt 3ms/2ms", "median first"},
 		{"-rtt 2ms -down 5", "0.1%"},
@@ -102,7 +102,7 @@ func TestAGivenTTLIsCheckedAgainstEachRequirement(t *testing.T) {
 		{"-ttl 20s", "does not survive -outage 10s with redlock run", 1},
 		{"-ttl 4s", "redlock run -ttl 4s -grace 1s", 2},
 		{"-ttl 2m", "longer than -crash-wait 1m", 1},
-		{"-ttl 30s -grace 20s", "too short for redlock run, which needs -ttl 30.91s with -grace 20s", 1},
+		{"-ttl 30s -grace 20s", "too short for redlock run, which needs -ttl 30.92s with -grace 20s", 1},
 		{"-ttl 5ms", "shorter than 10 node timeouts", 3},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan -rtt 2ms/15ms " + c.args)...)
@@ -128,12 +128,12 @@ func TestOverlappingJobsNeedFewerPings(t *testing.T) {
 
 func TestOneNodeIsNeverAdvisedATimeout(t *testing.T) {
 	for args, want := range map[string]string{
-		"-rtt 1ms":               "node timeout 3s: the default for one node",
+		"-rtt 1ms":               "node timeout 1.5s: the default for one node",
 		"-rtt 70ms":              "&redlock.Options{RestartGuard: ",
-		"-rtt 1ms -ttl 2s -json": `"node_timeout_ms":1778,`,
+		"-rtt 1ms -ttl 1s -json": `"node_timeout_ms":888,`,
 		"-rtt 300ms -ttl 2s":     "leaves little time for slow replies: use at least 9s",
 		"-rtt 300ms -ttl 1s":     "redlock run -ttl 1s ", // the latency does not change which TTLs run accepts
-		"-rtt 4s":                "warning: calls time out after 3s",
+		"-rtt 4s":                "warning: requests time out after 1.5s",
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan -nodes a:1 " + args)...)
 		require.Zero(t, status, errs)
@@ -145,8 +145,24 @@ func TestOneNodeIsNeverAdvisedATimeout(t *testing.T) {
 	assert.EqualValues(t, 64, status)
 	assert.Contains(t, errs, "and a tail write latency of 300ms: raise -crash-wait")
 	assert.NotRegexp(t, "-node-timeout|NodeTimeout", out+errs)
+}
 
-	status, out, errs = apptest.Run(strings.Fields("plan -nodes a:1,b:1,c:1 -rtt 1ms")...)
-	require.Zero(t, status, errs)
-	assert.Contains(t, out, " -node-timeout 5ms ")
+func TestAPlanNeverTurnsTheRetriesOffSilently(t *testing.T) {
+	for _, c := range []struct{ rtt, options, flag string }{
+		{rtt: "1ms", options: "NodeTimeout: 5*time.Millisecond, RetryFor: 400*time.Millisecond,"},
+		{rtt: "16.6ms", options: "NodeTimeout: 50*time.Millisecond, RetryFor: 400*time.Millisecond,"},
+		{rtt: "17ms", options: "NodeTimeout: 51*time.Millisecond, RetryFor: 400*time.Millisecond,", flag: " -node-timeout 51ms"},
+		{rtt: "400ms", options: "NodeTimeout: 1*time.Second, RetryFor: 3*time.Second,", flag: " -node-timeout 1s"},
+	} {
+		status, out, errs := apptest.Run("plan", "-nodes", "a:1,b:1,c:1", "-rtt", c.rtt)
+		require.Zero(t, status, errs)
+		assert.Contains(t, out, c.options)
+		assert.Contains(t, out, "-grace 5s"+c.flag+" -restart-guard")
+		assert.Equal(t, c.flag != "", strings.Contains(out, "needs -node-timeout, which turns off the retries"), out)
+	}
+}
+
+func TestTheFiguresOfRunUseTheDefaultTimeoutIfThePlanOmitsTheFlag(t *testing.T) {
+	_, out, _ := apptest.Run(strings.Fields("plan -rtt 1ms -ttl 30s")...)
+	assert.Regexp(t, `outage survived +18\.6s +14\.2s`, out) // with 5 ms, run would survive 14.4 s
 }

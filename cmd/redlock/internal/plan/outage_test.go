@@ -28,7 +28,8 @@ func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes, stop := embedded.Start(3)
 				t.Cleanup(stop)
-				lock := hold(t, nodes, user.NodeTimeout, ttl)
+				plain := hold(t, nodes, "plain", ttl, &redlock.Options{NodeTimeout: user.NodeTimeout})
+				retrying := hold(t, nodes, "retrying", ttl, &redlock.Options{NodeTimeout: user.NodeTimeout, RetryFor: 600 * ms})
 				time.Sleep(2*user.Workload(ttl, 0).Every() - ms)
 				for _, n := range nodes {
 					fault.begin(n)
@@ -38,23 +39,24 @@ func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
 					fault.end(n)
 				}
 				time.Sleep(ttl)
-				require.NoError(t, lock.Err(), "TTL %v", ttl)
+				require.NoError(t, plain.Err(), "TTL %v", ttl)
+				require.NoError(t, retrying.Err(), "TTL %v", ttl)
 			})
 		})
 	}
 }
 
 // hold acquires a lock and starts its keep-alive.
-func hold(t *testing.T, nodes []*embedded.Node, timeout, ttl time.Duration) *redlock.Lock {
+func hold(t *testing.T, nodes []*embedded.Node, name string, ttl time.Duration, opts *redlock.Options) *redlock.Lock {
 	t.Helper()
 	var options []*redis.Options
 	for _, n := range nodes {
 		options = append(options, n.Options())
 	}
-	client, err := redlock.New(options, &redlock.Options{NodeTimeout: timeout})
+	client, err := redlock.New(options, opts)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = client.Close() })
-	lock, err := client.Acquire(t.Context(), "job", ttl)
+	lock, err := client.Acquire(t.Context(), name, ttl)
 	require.NoError(t, err)
 	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 	return lock

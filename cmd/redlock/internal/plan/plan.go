@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/lease"
 )
 
 // A User describes the holder of a lock: either a Go program or "redlock run".
@@ -78,6 +79,12 @@ func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 // NodeTimeout returns the recommended node timeout, given the tail latency of a quorum.
 func NodeTimeout(slowest time.Duration) time.Duration {
 	return min(max(3*slowest, 5*time.Millisecond), time.Second).Round(time.Millisecond)
+}
+
+// retryFor returns the recommended RetryFor. The default would end before a long node timeout has
+// allowed a second try.
+func retryFor(nodeTimeout time.Duration) time.Duration {
+	return max(lease.DefaultRetryFor, 3*nodeTimeout)
 }
 
 // Fixed returns a TTL for a job that does not extend its lock. It returns 0 if the job's duration

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/lease"
 )
 
 func (p *plan) print(w io.Writer) error {
@@ -19,7 +20,9 @@ func (p *plan) print(w io.Writer) error {
 	p.printFleets(t)
 	var timeoutOption, timeoutFlag string
 	if !s.hasOneNode() {
-		timeoutOption = "NodeTimeout: " + inGo(p.NodeTimeout) + ", "
+		timeoutOption = fmt.Sprintf("NodeTimeout: %s, RetryFor: %s, ", inGo(p.NodeTimeout), inGo(millis(retryFor(time.Duration(p.NodeTimeout)))))
+	}
+	if s.needsTimeoutFlag() {
 		timeoutFlag = " -node-timeout " + p.NodeTimeout.String()
 	}
 	var lossOption, lossFlag string
@@ -50,8 +53,11 @@ func (p *plan) printNodeTimeout(t io.Writer) {
 	}
 
 	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, tail)
-	if p.NodeTimeout > millis(50*time.Millisecond) {
+	if p.settings.needsTimeoutFlag() {
 		fmt.Fprint(t, "; typical values are 5ms to 50ms")
+		fmt.Fprint(t, "\n  redlock run needs -node-timeout, which turns off the retries after brief failures")
+	} else {
+		fmt.Fprintf(t, "\n  redlock run keeps its default of %v, because -node-timeout turns off the retries after brief failures", lease.DefaultNodeTimeout)
 	}
 }
 
