@@ -83,7 +83,7 @@ func (s *Settings) Flags() []cli.Flag {
 		s.cert.flag(input.Spec{Name: "cert", Env: "REDLOCK_CERT", Usage: "PEM `file` with a client certificate (at most 1 MiB)"}),
 		s.key.flag(input.Spec{Name: "key", Env: "REDLOCK_KEY", Usage: "PEM `file` with the private key for -cert (at most 1 MiB)"}),
 		input.Verbatim(&s.Prefix, input.CheckPrefix, input.Spec{Name: "prefix", Env: "REDLOCK_PREFIX", Usage: "key `prefix`; must match on every client", Category: Category}),
-		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node", Default: "50ms, or up to 3s with one node", Category: Category}),
+		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node; setting it turns off the retries after brief failures", Default: "50ms, or 1.5s with one node", Category: Category}),
 		input.Duration(&s.connectTimeout, input.Spec{Name: "connect-timeout", Env: "REDLOCK_CONNECT_TIMEOUT", Usage: "maximum `duration` of connecting to a node", Default: "5s, or -node-timeout if longer", Category: Category}),
 	}
 	var flags []cli.Flag

@@ -222,10 +222,10 @@ func TestPasswordsThatOtherUsersCanRead(t *testing.T) {
 }
 
 func TestOnlyASingleNodeWithoutTheFlagGetsMoreTime(t *testing.T) {
-	const short = 50 * time.Millisecond
+	const short, long = 50 * time.Millisecond, 1500 * time.Millisecond
 	for args, want := range map[string]time.Duration{
-		"-nodes a:1":                    3 * time.Second,
-		"-nodes a:1 -node-timeout 0":    3 * time.Second,
+		"-nodes a:1":                    long,
+		"-nodes a:1 -node-timeout 0":    long,
 		"-nodes a:1 -node-timeout 50ms": short,
 		"-nodes a:1,b:1":                short,
 	} {

@@ -27,6 +27,10 @@ delays the job by the guard's duration, or until another node votes. Neither
 meanwhile, so allow for it in your scheduler's time limit. If the delay
 fails, the status is 69.
 
+If timeouts, broken connections or errors such as LOADING leave no quorum,
+redlock retries for 400ms, or for 3s with one node, even without -wait.
+Setting -node-timeout turns off these retries.
+
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
 If refused logins leave no quorum at startup, the status is 77, even with
@@ -35,7 +39,7 @@ survives if you correct -password-file or -nodes-file before redlock has to
 stop it.
 
 If an outage prevents the release, redlock retries for -connect-timeout, or
-for a second after a termination signal. If the retries fail, it logs a
+for 1s to 3s after a termination signal. If the retries fail, it logs a
 warning, and the lock expires. The exit status is the same either way.
 
 Locks are not reentrant: a nested redlock for the same lock exits at once
