@@ -10,20 +10,24 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// nodeTimeout is the default of redlock.Options.NodeTimeout.
-const nodeTimeout = 50 * time.Millisecond
+// The defaults of redlock.Options with several nodes.
+const (
+	nodeTimeout = 50 * time.Millisecond
+	retryFor    = 400 * time.Millisecond
+)
 
 // Outage returns the scenario in which a majority of the nodes is faulty.
 func Outage(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "outage",
 		Title: "Time to fail and to recover with three faulty nodes out of five",
-		About: "One goroutine keeps trying to acquire a lock while three nodes are down or hung, for 1.5 s and at least one attempt. Later attempts by redlock also wait briefly for a new connection. " +
+		About: "One goroutine keeps trying to acquire a lock while three nodes are down or hung, for 1.5 s and at least one attempt. " +
+			"redlock retries for up to 400 ms before its first error. Its later attempts wait briefly for a new connection. " +
 			"Then one of the three nodes returns. Time to recover runs from its first reply to a separate probe until a lock has been acquired and released, and is capped at 10 s. " +
 			"Single-node libraries are omitted.",
 		Run: func(ctx context.Context, e *Env) error {
 			measured := without(clients, func(c contender.Contender) bool { return c.Fragile || c.Slow && e.Quick })
-			return e.measureOutages(ctx, measured, nodeTimeout)
+			return e.measureOutages(ctx, measured, retryFor+nodeTimeout) // the last retry can start just in time
 		},
 	}
 }
@@ -34,7 +38,7 @@ func OutageTimeouts(peer func(timeout time.Duration) contender.Contender) Scenar
 		Name:  "timeouts",
 		Title: "Time to fail and to recover with equal timeouts",
 		About: "The measurement with three faulty nodes out of five, with the same timeout for both libraries. " +
-			"The timeout is redlock's NodeTimeout, and the read and write timeout of the peer's Redis client.",
+			"The timeout is redlock's NodeTimeout, and the read and write timeout of the peer's Redis client. Setting NodeTimeout turns off redlock's retries.",
 		Run: func(ctx context.Context, e *Env) error {
 			for _, timeout := range []time.Duration{10 * time.Millisecond, nodeTimeout} {
 				clients := []contender.Contender{contender.Redlock(report.Ours, timeout), peer(timeout)}
@@ -48,7 +52,7 @@ func OutageTimeouts(peer func(timeout time.Duration) contender.Contender) Scenar
 }
 
 // measureOutages measures every client with nodes that are down and with nodes that are hung.
-// The timeout is our client's NodeTimeout, and params are added to the case of every sample.
+// Our client should fail within timeout, and params are added to the case of every sample.
 func (e *Env) measureOutages(ctx context.Context, clients []contender.Contender, timeout time.Duration, params ...report.Param) error {
 	return variantsInRounds(ctx, e, clients, []string{"refused", "hung"}, func(ctx context.Context, c contender.Contender, how string) error {
 		return e.measureOutage(ctx, c, how, timeout, append([]report.Param{report.P("three are", how)}, params...))

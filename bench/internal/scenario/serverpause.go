@@ -32,7 +32,7 @@ func ServerPause(clients []contender.Contender) Scenario {
 		Title: "A 90 ms pause of all five servers, with TLS clients",
 		About: "Each client acquires and releases about five locks per second at random times, and the servers are stopped once with SIGSTOP. " +
 			"TLS handshakes are counted for all clients and nodes from the start of the pause. " +
-			"Calls with a timeout shorter than the pause are expected to fail during it. " +
+			"Calls with a timeout shorter than the pause are expected to fail during it, unless they retry, as redlock does by default. " +
 			"The last failure is measured from the end of the pause; a value close to the observed time means that the clients had not recovered.",
 		Run: func(ctx context.Context, e *Env) error {
 			if e.Kind == fleet.Embedded {
