@@ -25,6 +25,7 @@ func TestShortPauseKeepsConnections(t *testing.T) {
 				masters := startEmbedded(t, 3)
 				nodes := withRTT(t, masters, rtt)
 				handshakes := countHandshakes(nodes)
+				opts.RetryFor = -1 // the pause lasts until the calls have failed
 				client := settledClient(t, nodes, opts)
 				before := handshakes.Load()
 				for range 3 {
@@ -50,6 +51,33 @@ func TestShortPauseKeepsConnections(t *testing.T) {
 	}
 }
 
+func TestRetriesOutlastAShortPauseOnTheSameConnections(t *testing.T) {
+	const rtt = 2 * time.Millisecond
+	onEachLoad(t, []int{1, 16}, func(t *testing.T, callers int, opts *redlock.Options) {
+		masters := startEmbedded(t, 3)
+		nodes := withRTT(t, masters, rtt)
+		handshakes := countHandshakes(nodes)
+		client := settledClient(t, nodes, opts)
+		before := handshakes.Load()
+
+		var calls sync.WaitGroup
+		hang(masters, func() {
+			for i := range callers {
+				calls.Go(func() {
+					arrivals(i, 20*time.Millisecond)()
+					assert.NoError(t, acquireAndRelease(t.Context(), client, i))
+				})
+			}
+			time.Sleep(shortPause)
+		})
+		calls.Wait()
+
+		time.Sleep(2 * time.Second)
+		assert.Zero(t, handshakes.Load()-before, "new connections")
+		eventuallyGone(t, masters, "job-*", 0)
+	})
+}
+
 func TestSoakShortPauseKeepsTheConnectionsOfManyClients(t *testing.T) {
 	soak.Only(t)
 	onPlainAndTLS(t, 3, func(t *testing.T, masters []master, nodes []*redis.Options) {
@@ -65,7 +93,7 @@ func TestSoakShortPauseKeepsTheConnectionsOfManyClients(t *testing.T) {
 			for i, client := range clients {
 				during.Go(func() {
 					arrivals(i, shortPause)()
-					_ = acquireAndRelease(t.Context(), client, len(clients)+i) // early calls time out
+					_ = acquireAndRelease(t.Context(), client, len(clients)+i) // early tries time out
 				})
 			}
 			time.Sleep(shortPause)
