@@ -111,7 +111,7 @@ func TestASignalEndsTheRetriesOfTheReleaseAndKeepsTheStatus(t *testing.T) {
 }
 
 // defaultTimeouts undoes the long timeouts that fleet.command sets.
-var defaultTimeouts = []string{"-node-timeout=50ms", "-connect-timeout=5s"}
+var defaultTimeouts = []string{"-node-timeout=0s", "-connect-timeout=5s"}
 
 // An outage is a fault of one server, and its repair.
 type outage struct{ begin, end func(*process.Server) error }

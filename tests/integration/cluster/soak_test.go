@@ -149,6 +149,39 @@ func TestSoakShardResumesWithinASecondOfAnAutomaticFailover(t *testing.T) {
 	}
 }
 
+// One of three Clusters is down, so every extension needs the shard that fails over.
+func TestSoakAKeptAliveLockWithABareQuorumSurvivesAFailover(t *testing.T) {
+	soak.Only(t)
+	const ttl = 10 * time.Second
+	for fault, inject := range faults {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			failing := clusterConfig{replicas: 1, args: []string{"--cluster-node-timeout", "1500"}}
+			clusters := startClusters(t, failing, clusterConfig{masters: 1}, clusterConfig{masters: 1})
+			c, timing := clusters[0], soak.Begin(t)
+			client, err := redlock.Open([]string{c.url(), clusters[1].url(), clusters[2].url()}, nil)
+			require.NoError(t, err)
+			defer client.Close()
+			clusters[2].masters[0].Down()
+
+			kept, err := client.TryAcquire(t.Context(), c.nameIn(0, "kept"), ttl)
+			require.NoError(timing, err)
+			require.NoError(t, kept.KeepAlive(redlock.KeepAliveOptions{Every: time.Second})) // some extensions must fail
+			waitUntil(t, "the replica has the lock", func() bool { return c.replicas[0].Do("DBSIZE") == int64(1) })
+
+			inject(c.masters[0])
+			defer c.masters[0].Down() // a hung server would delay the cleanup
+			c.waitForPromotion()
+			promoted := time.Now()
+			waitUntil(t, "the lock is extended or lost", func() bool { return kept.Remaining() > ttl-time.Second || kept.Err() != nil })
+			t.Log("extended", time.Since(promoted), "after the promotion")
+
+			assert.NoError(timing, kept.Err())
+			assert.Contains(timing, c.replicas[0].Do("GET", kept.Name()), kept.Token())
+		})
+	}
+}
+
 func checkAutomaticFailover(t *testing.T, clusters int, inject func(*server)) {
 	c, urls := startWithReplica(t, clusters, "--cluster-node-timeout", "2000")
 	names := []string{c.nameIn(0, "job"), c.nameIn(1, "job"), c.nameIn(2, "job")}
