@@ -71,6 +71,7 @@ func TestSoakPlanPrintsALineThatRuns(t *testing.T) {
 	soak.Only(t)
 	for _, args := range plannedCommands(t, "true") {
 		c := startAged(t).command(t, args...)
+		c.cmd.Env = append(c.cmd.Env, "REDLOCK_NODE_TIMEOUT=") // the line relies on the default
 		timing := soak.Begin(t)
 		assert.Equal(timing, 0, c.run(), args)
 	}
