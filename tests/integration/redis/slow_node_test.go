@@ -28,17 +28,23 @@ func throttledClient(t *testing.T, n, slow, rate int) (*redlock.Client, []*proxy
 }
 
 func TestTricklingMajorityIsReportedPromptlyAndNotAsOverload(t *testing.T) {
+	t.Run("without retries", func(t *testing.T) { testTricklingMajority(t, -1, 100*time.Millisecond) })
+	t.Run("default", func(t *testing.T) { testTricklingMajority(t, 0, 500*time.Millisecond) })
+}
+
+func testTricklingMajority(t *testing.T, retryFor, limit time.Duration) {
+	retries := func(o *redlock.Options) { o.RetryFor = retryFor }
 	fakeTime.run(t, func(t *testing.T, _ layer) {
 		client, _ := throttledClient(t, 3, 2, 4000) // one SET per 30 ms
 		failed := make(chan error, 300)
 		start := time.Now()
 		concurrently(cap(failed), func(i int) {
-			if _, err := client.TryAcquire(t.Context(), fmt.Sprint(i), time.Minute); err != nil {
+			if _, err := client.TryAcquire(t.Context(), fmt.Sprint(i), time.Minute, retries); err != nil {
 				failed <- err
 			}
 		})
 		close(failed)
-		assert.LessOrEqual(t, time.Since(start), 100*time.Millisecond, "one timeout after the last timely reply")
+		assert.LessOrEqual(t, time.Since(start), limit, "RetryFor and one timeout after the last timely reply")
 		require.NotEmpty(t, failed)
 		for err := range failed {
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
