@@ -74,13 +74,10 @@ func newRedisClient(sources []source, opts *Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	timeout := opts.timeout(len(sources))
 	nodes := make([]node.Node, len(sources))
 	var hooked []*redisnode.Node
 	for i, s := range sources {
 		settings := o.redisSettings()
-		settings.ReplyTimeout = timeout.Reply
 		settings.Name = names[i]
 		settings.Hooks, _ = s.client.(*redis.Client) // go-redis gives no access to the hooks of other types
 		nodes[i] = redisnode.Open(s.address, settings)
@@ -88,7 +85,7 @@ func newRedisClient(sources []source, opts *Options) (*Client, error) {
 			hooked = append(hooked, nodes[i].(*redisnode.Node))
 		}
 	}
-	c, err := newClient(nodes, o, timeout)
+	c, err := newClient(nodes, o, opts.timeout(len(nodes)))
 	if err != nil {
 		return nil, err
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A long timeout, which is any above Settings.NodeTimeout, outlasts a stall of the server but is slow
-// to detect a dead connection. After a third of such a timeout, the sender therefore starts a second
-// dial, the hedge, and the connection that answers first takes the later requests. A stalled server
-// answers the old connection first, because a handshake takes at least two round trips.
+// A long timeout outlasts a stall of the server, but is slow to detect a dead connection; see patience.
+// After a third of such a timeout, the sender therefore starts a second dial, the hedge, and the
+// connection that answers first takes the later requests. A stalled server answers the old connection
+// first, because a handshake takes at least two round trips.
 //
 // The requests in flight keep their timeouts, because their callers may not retry. If such a timeout
 // passes in silence, the connection is overdue. A retry must not be spent on it, so the sender acts
@@ -34,11 +34,9 @@ type hedge struct {
 	overdue bool     // a long timeout has passed in silence
 }
 
-func (s *sender) isLong(c *call) bool { return c.timeout > s.settings.NodeTimeout }
-
-// ownTimeoutLocked returns the timeout of a connection's own commands, such as PING.
-func (s *sender) ownTimeoutLocked() time.Duration {
-	if s.patient {
+// ownTimeout returns the timeout of a connection's own commands, such as PING.
+func (s *sender) ownTimeout() time.Duration {
+	if s.isPatient() {
 		return max(maxStall, s.settings.NodeTimeout)
 	}
 	return s.settings.NodeTimeout
@@ -141,7 +139,7 @@ func (s *sender) abandon(cause error) {
 
 	var results []result
 	s.mu.Lock()
-	if isSilent := s.conn == nil || s.conn.hedge.dial != nil; isSilent && s.patient {
+	if isSilent := s.conn == nil || s.conn.hedge.dial != nil; isSilent && s.isPatient() {
 		if s.conn != nil {
 			results = s.conn.abandonLocked(cause)
 		}

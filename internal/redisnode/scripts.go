@@ -21,7 +21,7 @@ func (c *conn) loadedLocked(script node.Op, hash string, err error) {
 // appendLoadsLocked appends SCRIPT LOAD for the scripts that failed to load with a transient error.
 func (c *conn) appendLoadsLocked(batch []byte, now time.Time) []byte {
 	for _, script := range c.unloaded {
-		c.launchLocked(call{kind: loadCall, script: script, timeout: c.sender.ownTimeoutLocked()}, now)
+		c.launchLocked(call{kind: loadCall, script: script, timeout: c.sender.ownTimeout()}, now)
 		batch = resp.AppendCommand(batch, "script", "load", sources[script])
 	}
 	c.unloaded, c.mayLoad = nil, false
