@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -300,5 +301,24 @@ func TestTheRetriesOfADistantClientSetNoKeys(t *testing.T) {
 		})
 		assert.Greater(t, failingTry(t, client, lockName), retryFor/2)
 		assert.EqualValues(t, 3, sets.Load(), "only the first try")
+	})
+}
+
+func TestTheRepairOfARecordDoesNotWaitForAFailingMinority(t *testing.T) {
+	withNetwork(t, 3, 0, func(t *testing.T, n *network) {
+		job, err := once.New(n.client(t, nil), "job", once.Day, nil)
+		require.NoError(t, err)
+		run := func() {
+			require.NoError(t, job.Do(t.Context(), func(context.Context, once.Period, *redlock.Lock) error { return nil }))
+		}
+		n.setFault(func(p packet) fate {
+			if p.server == 0 && p.contains("\r\nset\r\n") {
+				return fate{reply: "NOREPLICAS Not enough good replicas to write."}
+			}
+			return fate{}
+		})
+
+		run()
+		assert.Zero(t, durationOf(run))
 	})
 }
