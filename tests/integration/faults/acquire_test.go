@@ -37,9 +37,14 @@ var acquire = &operation{
 
 func (r *run) tryAcquire() {
 	hit := r.effectOn("SET")
+	limit := r.limit(hit)
+	if r.retryFor > 0 && r.breaksQuorum(hit) && r.fault.slowOnlyInBulk() {
+		limit += nodeTimeout // a retry first reads the key, and that short command can succeed slowly
+	}
+
 	var lock *redlock.Lock
 	var err error
-	r.withFault(r.limit(hit), "TryAcquire", func() {
+	r.withFault(limit, "TryAcquire", func() {
 		lock, err = r.client.TryAcquire(context.Background(), r.key, leaseTTL)
 	})
 	r.checkLockOrError(lock, err)

@@ -107,10 +107,14 @@ func (r *run) limit(e effect) time.Duration {
 	}
 }
 
-// retryBudget returns how long after its first try a call without a quorum may start its last try.
+// retryBudget returns how much time the retries may add to a call without a quorum.
 func (r *run) retryBudget() time.Duration {
-	if !r.fault.isRetried() {
+	switch {
+	case r.retryFor == 0 || !r.fault.isRetried():
 		return 0
+	case r.fault.command == broken || r.fault.endsConnections():
+		return r.retryFor + nodeTimeout // the last try may wait for a dial, which backs off after repeated failures
+	default:
+		return r.retryFor
 	}
-	return r.retryFor
 }

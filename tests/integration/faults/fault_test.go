@@ -12,7 +12,7 @@ const (
 	nodeTimeout    = 400 * time.Millisecond
 	connectTimeout = 3 * time.Second // used only by the connect operation
 	retryMax       = 100 * time.Millisecond
-	retryFor       = 3 * nodeTimeout
+	retryFor       = 4 * nodeTimeout       // three tries can fail before a dead connection is replaced
 	longDelay      = nodeTimeout * 3 / 2   // a delay that exceeds nodeTimeout
 	firstRedial    = 30 * time.Millisecond // the longest backoff after one failed dial
 	shortDelay     = 20 * time.Millisecond
@@ -77,7 +77,9 @@ func (f *fault) isRetried() bool {
 func (f *fault) endsConnections() bool { return f.Reply == "READONLY" || f.Reply == "MOVED" }
 
 // onlyDelays reports whether every command still gets its reply while the fault is active.
-func (f *fault) onlyDelays() bool { return f.Kind == proxy.Latency || f.slowOnlyInBulk() }
+func (f *fault) onlyDelays() bool {
+	return f.Kind == proxy.Latency || f.Kind == proxy.LateDeliver || f.slowOnlyInBulk()
+}
 
 // slowOnlyInBulk reports whether the fault limits throughput, so that only long messages time out.
 func (f *fault) slowOnlyInBulk() bool {

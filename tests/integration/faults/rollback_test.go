@@ -96,8 +96,6 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 		return []error{redlock.ErrHeld}, retryTime
 	case script == silent:
 		return []error{redlock.ErrNoQuorum}, allTriesTime
-	case script == broken && r.retryFor > 0: // the last rollback may wait for a connection that an earlier try broke
-		return []error{redlock.ErrNoQuorum}, r.retryFor + nodeTimeout
 	default:
 		return []error{redlock.ErrNoQuorum}, r.retryBudget()
 	}
