@@ -204,7 +204,9 @@ func (n *lateYes) Send(r *node.Request) {
 func TestALateYesCountsForItsOwnExtensionOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		client, err := redlock.NewFrom([]node.Node{nodes[0], &lateYes{Node: nodes[1]}, &lateYes{Node: nodes[2]}}, nil)
+		client, err := redlock.NewFrom([]node.Node{nodes[0], &lateYes{Node: nodes[1]}, &lateYes{Node: nodes[2]}}, &redlock.Options{
+			RetryFor: -1, // the late reply must meet the second call, not a retry of the first
+		})
 		require.NoError(t, err)
 		t.Cleanup(func() { client.Close() })
 		lock, err := client.TryAcquire(ctx, "late", time.Second)

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -70,7 +71,10 @@ type fate struct {
 
 func newNetwork(t *testing.T, servers []*embedded.Node, roundTrip time.Duration, jitter float64) *network {
 	n := &network{servers: servers, roundTrip: roundTrip, jitter: jitter, random: rand.New(rand.NewPCG(1, 2))}
-	t.Cleanup(n.active.Wait)
+	t.Cleanup(func() {
+		synctest.Wait() // a dial may have begun just before its client was closed
+		n.active.Wait()
+	})
 	return n
 }
 

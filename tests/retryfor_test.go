@@ -322,3 +322,15 @@ func TestTheRepairOfARecordDoesNotWaitForAFailingMinority(t *testing.T) {
 		assert.Zero(t, durationOf(run))
 	})
 }
+
+func TestAReleaseCanBeCalledAgainAfterItsRetries(t *testing.T) {
+	withNetwork(t, 3, 0, func(t *testing.T, n *network) {
+		lock := mustAcquire(t, n.client(t, nil), time.Minute)
+		synctest.Wait()
+		n.beginAtOnce(errorReplies(loadingReply, time.Second))
+		require.ErrorIs(t, lock.Release(t.Context()), redlock.ErrNoQuorum)
+
+		time.Sleep(time.Second)
+		assert.NoError(t, lock.Release(t.Context()))
+	})
+}

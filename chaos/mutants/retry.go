@@ -21,7 +21,7 @@ var retryMutants = []Mutant{
 	},
 	{
 		Name: "slow-waiter-keeps-writing", Breaks: "a waiting call keeps setting the key although no quorum answers in time",
-		Edits:  []Edit{{"Loop.probeOutage", "!l.planner.Wait", "hit(true)"}},
+		Edits:  []Edit{{"Loop.probeOutage", "!l.planner.Wait && l.planner.series == 0", "hit(true)"}},
 		Trials: byTest("TestAClientThatIsTooFarAwayDoesNotBlockOthers"), Killers: []string{killTest},
 	},
 	{
