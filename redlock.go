@@ -16,7 +16,7 @@ import (
 //
 // ttl is rounded down to milliseconds, and must exceed the drift plus [Options].StopMargin.
 // If no quorum is connected, TryAcquire first waits for one, for at most ConnectTimeout.
-// The retries of Options.RetryFor and Options.LossGuard can also delay it.
+// Options.RetryFor and Options.LossGuard can also delay it.
 //
 // ErrHeld can be caused by another caller's attempt that is about to fail, or by a leftover key
 // while nodes are down; see [QuorumError].Unconfirmed. If one of several callers must get the

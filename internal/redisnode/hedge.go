@@ -17,7 +17,8 @@ import (
 // as if it had no connection until a reply arrives or a dial ends.
 
 const (
-	// maxStall is how long a connection with long timeouts may be silent if no dial does better.
+	// maxStall is how long a connection with long timeouts stays in use without a reply, unless a
+	// hedge replaces it.
 	maxStall = 3 * time.Second
 
 	// maxPatientDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
@@ -103,7 +104,7 @@ func (c *conn) overtakeLocked(dialErr error) []result {
 	switch {
 	case old == nil || old.hedge.dial == nil || old.hasInput():
 		return nil
-	case dialErr != nil && !old.hedge.overdue: // the old connection may be the only one possible
+	case dialErr != nil && !old.hedge.overdue: // the server may be healthy but accept no new connections
 		return nil
 	}
 

@@ -64,8 +64,8 @@ func (b *Budget) Failed(ctx context.Context, took time.Duration, errs []error) (
 		return 0, false // no error is transient, or the lasting errors alone rule out a quorum
 	}
 
-	// The pauses grow in a long outage, because more and more callers are retrying. A slow try has
-	// paced itself.
+	// The pauses grow in a long outage, because more and more callers are retrying. The time of a slow
+	// try counts toward that growth.
 	pause = randomPause(max(meanPause, now.Sub(since)/8-took))
 	return pause, now.Add(pause).Before(b.end)
 }

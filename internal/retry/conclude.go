@@ -60,7 +60,7 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 
 // cutShort gives a class to an inconclusive vote that the call had no time to repeat.
 func (l *Loop) cutShort(f Failure) *Failure {
-	maySkip := !l.planner.Wait || l.planner.SkipHeld // such a caller needs to have seen a holder
+	maySkip := !l.planner.Wait || l.planner.SkipHeld // the caller may skip its job on Held, so it needs a known holder
 	switch {
 	case f.Unconfirmed && l.planner.Confirm:
 		f.Class = NoQuorum // SkipHeld needs proof of a holder
