@@ -83,17 +83,23 @@ func (c *conn) markOverdueLocked(now time.Time) {
 	c.sender.warmUntil.Store(0)
 }
 
-// endHedgeLocked cancels the hedge, because the server has answered a call that was written at sent.
-func (c *conn) endHedgeLocked(sent time.Time) {
+// answered records a reply to a call. The second dial can no longer overtake the connection.
+func (h *hedge) answered(roundTrip time.Duration) { h.roundTrip, h.dial = roundTrip, nil }
+
+// endHedge cancels the dials, and puts an overdue connection back into use. The reader calls it after
+// delivering the replies, because a retry chooses its timeout from their latency.
+func (c *conn) endHedge() {
 	s := c.sender
-	c.hedge.roundTrip = c.heard.Sub(sent)
-	if c.hedge.dial == nil || c.isRetiredLocked() { // after retirement, the sender needs its dials
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.isRetiredLocked() { // the sender needs its dials
 		return
 	}
 
-	c.hedge.dial, c.hedge.overdue = nil, false
+	c.hedge.overdue = false
 	s.redial.recovered()
 	s.changeLocked()
+	c.wakeWriter()
 	c.watchLocked(c.heard.Add(s.settings.NodeTimeout)) // the remaining calls may need another hedge
 }
 

@@ -4,8 +4,11 @@ package redisnode_test
 
 import (
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -41,6 +44,32 @@ func testLateReply(t *testing.T, s *stub, p *peer) {
 	time.Sleep(2 * maxSilence)
 	assert.Empty(t, first.answers)
 	assert.False(t, p.isClosed())
+}
+
+// A retry starts as soon as the node is ready, and needs the late reply's latency for its timeout.
+func TestOverdueConnectionIsReadyOnlyAfterItsLateReplyIsDelivered(t *testing.T) {
+	const longTimeout = 1500 * time.Millisecond
+	var dials atomic.Int64
+	stallLaterDials := func(conn *stubConn) net.Conn {
+		if dials.Add(1) == 1 {
+			return conn
+		}
+		_ = conn.Close()
+		unread, _ := net.Pipe()
+		return unread
+	}
+
+	withStub(t, stubConfig{wrap: stallLaterDials}, func(t *testing.T, s *stub, p *peer) {
+		receiver := lateReceiver{answers: make(chan node.Answer, 1), late: make(chan node.Answer)}
+		s.Send(&node.Request{Command: acquisition("job"), Timeout: longTimeout, To: receiver})
+		requireTimeout(t, node.VoteUnknown, longTimeout, receiver.answers)
+
+		p.reply(replyOK)
+		assert.False(t, s.Ready())
+		requireVote(t, node.VoteYes, receiver.late)
+		synctest.Wait()
+		assert.True(t, s.Ready())
+	})
 }
 
 func TestLateNoScriptReplyIsNotRetried(t *testing.T) {
