@@ -138,6 +138,37 @@ func TestLaterCallsInAnOutageTryOnce(t *testing.T) {
 	})
 }
 
+func TestALossEndsTheOutageIfAQuorumReportsIt(t *testing.T) {
+	for name, call := range map[string]func(context.Context, *redlock.Lock) error{
+		"Extend":  func(ctx context.Context, lock *redlock.Lock) error { return lock.Extend(ctx, time.Minute) },
+		"Release": func(ctx context.Context, lock *redlock.Lock) error { return lock.Release(ctx) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, 3, 0, func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				expired := mustAcquire(t, client, time.Second)
+				time.Sleep(2 * time.Second)
+				deleted := mustAcquire(t, client, time.Minute)
+				time.Sleep(time.Second)
+				for _, server := range n.servers {
+					server.Delete(lockName)
+				}
+
+				n.beginAtOnce(errorReplies(loadingReply, time.Hour))
+				assertRetriedFor(t, retryFor, failingTry(t, client, "other"))
+				time.Sleep(retryFor / 2)
+				require.ErrorIs(t, call(t.Context(), expired), redlock.ErrLost)
+				assert.Zero(t, failingTry(t, client, "other"), "the client knows of an expiry without a quorum")
+
+				n.setFault(func(packet) fate { return fate{} })
+				require.ErrorIs(t, call(t.Context(), deleted), redlock.ErrLost)
+				n.beginAtOnce(errorReplies(loadingReply, time.Hour))
+				assertRetriedFor(t, retryFor, failingTry(t, client, "other"))
+			})
+		})
+	}
+}
+
 // A twoShards stands in for a Cluster. The first letter of a key names its shard, and shard "a" fails.
 type twoShards struct {
 	node.Node
