@@ -106,8 +106,9 @@ func (w world) receive(t *testing.T, c command, vote node.Vote, current bool) wo
 		}
 		require.True(t, w.reaped || left == 0, "%d keys may be left, and nobody looks for them: %v %v, %+v", left, c.op, vote, w)
 		if effect.Reap {
-			require.GreaterOrEqual(t, effect.Keys, left, "%+v", w)
-			require.True(t, effect.Open || pending == 0, "a SET may still arrive: %+v", w)
+			open, keys := w.entry.Left()
+			require.GreaterOrEqual(t, keys, left, "%+v", w)
+			require.True(t, open || pending == 0, "a SET may still arrive: %+v", w)
 		}
 	}
 	require.True(t, !w.entry.Deleted() || w.had, "the node is said to have held the key: %+v", w)
@@ -322,11 +323,11 @@ func TestNoKeyIsCountedTwice(t *testing.T) {
 		"a SET that was answered and deleted": {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpRelease, vote: node.VoteYes}}, 0, false},
 	} {
 		var e ledger.Entry
-		var effect ledger.Effect
 		for _, a := range c.answers {
-			effect = e.Record(a.op, a.vote, !a.late)
+			e.Record(a.op, a.vote, !a.late)
 		}
-		assert.Equal(t, c.keys, effect.Keys, name)
-		assert.Equal(t, c.open, effect.Open, name)
+		open, keys := e.Left()
+		assert.Equal(t, c.keys, keys, name)
+		assert.Equal(t, c.open, open, name)
 	}
 }
