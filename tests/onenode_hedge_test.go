@@ -82,7 +82,9 @@ func TestOneNodeIsUsedAgainSoonAfterALongPartition(t *testing.T) {
 		use    func(t *testing.T, n *network, client *redlock.Client, held *redlock.Lock)
 		within time.Duration
 	}{
-		"cleanup": {within: 1500 * time.Millisecond, use: func(t *testing.T, n *network, _ *redlock.Client, held *redlock.Lock) {
+		// The partition may swallow a delete in its last moment. That costs one timeout, as the manual says
+		// of a connection that dies in use, and then a new dial.
+		"cleanup": {within: oneNodeTimeout + 50*time.Millisecond, use: func(t *testing.T, n *network, _ *redlock.Client, held *redlock.Lock) {
 			require.ErrorIs(t, held.Release(t.Context()), redlock.ErrNoQuorum)
 			for n.servers[0].Len() > 0 {
 				time.Sleep(10 * time.Millisecond)

@@ -201,7 +201,8 @@ func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
 				client := n.client(t, nil)
 				lock := mustAcquire(t, client, time.Minute)
 				n.beginAtOnce(errorReplies(reply, length))
-				recovered := time.After(length)
+				// The last error reply takes up to a round trip to arrive.
+				recovered := time.After(length + time.Millisecond)
 				require.ErrorIs(t, lock.Release(t.Context()), redlock.ErrNoQuorum) // its key stays
 				<-recovered
 
