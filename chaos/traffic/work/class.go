@@ -3,6 +3,7 @@ package work
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -63,7 +64,7 @@ func interruptOf(err error, health []redlock.NodeHealth) string {
 
 	possiblyHeld := errors.Is(err, redlock.ErrHeld) && q.Unconfirmed
 	switch {
-	case !hasQuorum(health) && !possiblyHeld:
+	case !hasQuorum(health, q) && !possiblyHeld:
 		return interrupt.KnownOutage
 	case q.Need > quorum.Majority(len(health)):
 		return interrupt.Delayed
@@ -74,18 +75,27 @@ func interruptOf(err error, health []redlock.NodeHealth) string {
 	}
 }
 
-// hasQuorum reports whether a quorum of the nodes may be able to vote. A faulty node counts, because
-// Health does not say which commands it rejects. So does a node that has failed in this instant,
-// because the call chose its error before it sent the rollback that revealed the failure.
-func hasQuorum(health []redlock.NodeHealth) bool {
+// hasQuorum reports whether a quorum of the nodes may be able to vote. Health does not say which
+// commands a faulty node rejects, so that node counts unless failure blames it. A node that has failed
+// in this instant counts too, because the call chose its error before it sent the rollback that
+// revealed the failure.
+func hasQuorum(health []redlock.NodeHealth, failure *redlock.QuorumError) bool {
 	voters := 0
 	for i := range health {
 		n := &health[i]
-		if n.State == redlock.NodeUp || n.State == redlock.NodeFaulty || time.Since(n.Since) <= 0 {
+		mayVote := n.State == redlock.NodeUp || n.State == redlock.NodeFaulty && !blames(failure, n.Node)
+		if mayVote || time.Since(n.Since) <= 0 {
 			voters++
 		}
 	}
 	return voters >= quorum.Majority(len(health))
+}
+
+// blames reports whether failure is an outage with an error reply from the node at addr.
+func blames(failure *redlock.QuorumError, addr string) bool {
+	return errors.Is(failure.Class, redlock.ErrNoQuorum) && slices.ContainsFunc(failure.Nodes, func(r redlock.NodeResult) bool {
+		return r.Node == addr && r.Vote == node.VoteError
+	})
 }
 
 // nameOf returns the client name in a holder string, without the plan's owner suffix and the suffix
