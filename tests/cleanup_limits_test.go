@@ -179,10 +179,13 @@ func BenchmarkCleanupTaskEviction(b *testing.B) {
 func TestTheOldestCleanupTaskIsDroppedFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
-		dropped := make(map[string]bool)
+		var mu sync.Mutex
+		dropped := make(map[string]bool) // guarded by mu
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: &redlock.Trace{
 			Orphan: func(i redlock.OrphanInfo) {
 				if i.State == redlock.OrphanDropped {
+					mu.Lock()
+					defer mu.Unlock()
 					dropped[i.Key] = true
 				}
 			},
@@ -195,6 +198,9 @@ func TestTheOldestCleanupTaskIsDroppedFirst(t *testing.T) {
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			nodes[0].Hang() // so that the rollback fails and leaves a cleanup task
 		}
+
+		mu.Lock()
+		defer mu.Unlock()
 		require.NotEmpty(t, dropped)
 		for key := range dropped {
 			var i int
