@@ -132,6 +132,7 @@ type script struct {
 	added   bool            // the script has added a waiter, but has not yet set the queue's expiry
 	checked string          // the channel of the last subscriber check, whose waiter may be removed
 
+	replaces     string // for a swap, the holder's value, which differs from own in a handoff
 	announcement string // for a swap, the expected prefix of its message to the first waiter
 }
 
@@ -150,7 +151,8 @@ func scriptOf(args []string) script {
 		s.kind = "extend"
 	case !strings.HasPrefix(args[6], wakeChannel):
 		s.kind = "swap"
-		s.mine[args[6]] = true
+		s.replaces = args[6]
+		s.mine[s.replaces] = true
 		s.announcement = "next " + args[len(args)-2] + " "
 	default:
 		s.kind, s.own.channel = "release", args[6]
@@ -179,7 +181,7 @@ func (r *replayed) byClient(c process.Command) {
 		case "release":
 			r.beginRelease(r.script.own.value)
 		case "swap":
-			if old := c.Args[6]; old != r.script.own.value {
+			if old := r.script.replaces; old != r.script.own.value {
 				r.beginRelease(old)
 			}
 		case "extend":
@@ -208,7 +210,7 @@ func (r *replayed) inScript(c process.Command) {
 	if verb == "publish" {
 		value := c.Args[2]
 		if s.kind == "swap" { // only a holder announces its hold
-			require.Contains(r.t, r.state[s.key].at(r.now), s.own.value, "the key is not the caller's: %s", r.where)
+			require.Contains(r.t, r.state[s.key].at(r.now), s.replaces, "the key is not the caller's: %s", r.where)
 			require.True(r.t, strings.HasPrefix(value, s.announcement), r.where)
 			value = value[len(s.announcement):]
 		}
