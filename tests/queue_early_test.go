@@ -259,39 +259,86 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
-// The queue node refuses every round, so the winner is still in its queue. If it stayed there, the
-// node would later grant the key to a lock that has ended, and the other waiters would be stuck.
-func TestALockThatWasWonWithoutTheQueueNodeLeavesTheQueueWhenItEnds(t *testing.T) {
-	for name, test := range map[string]struct {
-		opts     redlock.Options
-		handsOff bool
+// Only a grant takes a waiter out of the queue. If a winner without a grant stayed there, the node
+// would later grant the key to a lock that has ended, and the other waiters would be stuck.
+func TestALockThatWasWonWithoutAGrantLeavesTheQueueWhenItEnds(t *testing.T) {
+	// Each function frees some nodes just after the announcement.
+	wins := map[string]func(queueNode *embedded.Node, others []*embedded.Node){
+		"the queue node refuses": func(_ *embedded.Node, others []*embedded.Node) {
+			others[0].Delete(lockName)
+			others[1].Delete(lockName)
+		},
+		"the queue node is empty": func(queueNode *embedded.Node, others []*embedded.Node) {
+			queueNode.Delete(lockName)
+			others[0].Delete(lockName)
+		},
+		"the queue node has the key of a lost round": func(queueNode *embedded.Node, others []*embedded.Node) {
+			queueNode.Delete(lockName)
+			time.Sleep(2 * farRoundTrip)
+			others[0].Delete(lockName)
+		},
+	}
+	ends := map[string]struct {
+		opts        redlock.Options
+		hasNextCall bool
 	}{
 		"release":      {},
-		"handoff":      {handsOff: true},
+		"next caller":  {hasNextCall: true},
 		"minimum hold": {opts: redlock.Options{MinHold: time.Second}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withHeldLock(t, func(t *testing.T, c *earlyCase) {
-				client := c.client(t, &test.opts)
-				waiter := c.wait(t.Context(), client)
-				if test.handsOff {
-					c.wait(t.Context(), client)
-				}
-				_, others := c.announce()
-				others[0].Delete(lockName)
-				others[1].Delete(lockName)
-				got := <-waiter
-				require.NoError(t, got.err)
-				_, entries := c.queue()
-				require.Len(t, entries, 1)
-
-				require.NoError(t, got.lock.Release(t.Context()))
-				time.Sleep(3 * farRoundTrip)
-				_, entries = c.queue()
-				assert.Empty(t, entries)
-			})
-		})
 	}
+
+	for winName, free := range wins {
+		for endName, end := range ends {
+			t.Run(winName+"/"+endName, func(t *testing.T) {
+				withHeldLock(t, func(t *testing.T, c *earlyCase) {
+					client := c.client(t, &end.opts)
+					waiter := c.wait(t.Context(), client)
+					var next <-chan acquireResult
+					if end.hasNextCall {
+						next = c.wait(t.Context(), client)
+					}
+					queueNode, others := c.announce()
+					free(c.servers[queueNode], others)
+					got := <-waiter
+					require.NoError(t, got.err)
+					_, before := c.queue()
+					require.Len(t, before, 1)
+
+					require.NoError(t, got.lock.Release(t.Context()))
+					time.Sleep(3 * farRoundTrip)
+					_, after := c.queue()
+					assert.NotContains(t, after, before[0])
+					if end.hasNextCall {
+						released := time.Now()
+						require.NoError(t, (<-next).err)
+						assert.Less(t, time.Since(released), time.Second)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAnEarlyLockThatHasFoundItsGrantIsHandedOff(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		for _, server := range c.servers {
+			server.Delete(lockName)
+		}
+		holder := mustAcquire(t, c.client(t, nil), time.Minute)
+		client := c.client(t, nil)
+		first, second := c.wait(t.Context(), client), c.wait(t.Context(), client)
+		c.announce()
+		time.Sleep(farRoundTrip) // the release arrives between two early rounds
+		require.NoError(t, holder.Release(t.Context()))
+		got := <-first
+		require.NoError(t, got.err)
+
+		commands := c.commands.Load()
+		require.NoError(t, got.lock.Release(t.Context()))
+		require.NoError(t, (<-second).err)
+		time.Sleep(3 * farRoundTrip)
+		assert.EqualValues(t, len(c.servers), c.commands.Load()-commands, "one swap for each node")
+	})
 }
 
 // A round that has timed out can still set the key. If the same token then won the lock, an

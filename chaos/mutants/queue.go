@@ -173,9 +173,14 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
 	},
 	{
-		Name: "ended-lock-stays-queued", Breaks: "a lock that was won without the queue node stays in its queue after a handoff",
+		Name: "ended-lock-stays-queued", Breaks: "a lock that was won without a grant stays in the queue behind its marker",
 		Edits:  []Edit{{"Release.answered", "r.tracker.advanceQueue(i)", "reached()"}},
-		Trials: byTest("TestALockThatWasWonWithoutTheQueueNodeLeavesTheQueueWhenItEnds"), Killers: []string{killTest},
+		Trials: byTest("TestALockThatWasWonWithoutAGrantLeavesTheQueueWhenItEnds"), Killers: []string{killTest},
+	},
+	{
+		Name: "queued-lock-is-handed-off", Breaks: "a lock that was won without a grant stays in the queue after a handoff",
+		Edits:  []Edit{{"Place.Release", "!key.MayBeQueued()", "(!key.MayBeQueued() || hit(true))"}},
+		Trials: byTest("TestALockThatWasWonWithoutAGrantLeavesTheQueueWhenItEnds"), Killers: []string{killTest},
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "if the receiver of a handoff gives up before the swap is sent, the release wakes no other client",

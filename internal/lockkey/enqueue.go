@@ -41,7 +41,6 @@ func (k *Key) Enqueue(q QueueRequest) *Poll {
 	if t.queueTTL == 0 {
 		t.queueTTL = min(k.ttl, grantTTL)
 	}
-	t.queuedAt = nodeset.Bit(q.Node)
 
 	p := &Poll{key: k, request: q}
 	p.init(t, p, roundstate.Vote, t.command(node.OpQueue, t.queueTTL))
@@ -75,9 +74,6 @@ func (p *Poll) Wait(ctx context.Context) (nodeset.Reply, error) {
 	}
 
 	k.granted, k.grantedBy = result.Won, uint8(p.request.Node)
-	if k.granted {
-		k.tracker.queuedAt = 0
-	}
 	return result.Replies()[p.request.Node], nil
 }
 
@@ -95,3 +91,29 @@ func (k *Key) PassGrant(spec *Spec) *Key {
 // Granted reports whether a node's queue granted the key, or the token made an early attempt in
 // anticipation of its grant.
 func (k *Key) Granted() bool { return k.granted || k.early }
+
+// MayBeQueued reports whether a node may still have the token in its queue, as after an early attempt
+// that has won without a grant. Such a key must not be handed off. A swap leaves the queue entry, and
+// a later grant to it would block the other waiters for grantTTL.
+func (k *Key) MayBeQueued() bool { return k.tracker.queueNodes() != 0 }
+
+// queueNodes returns the nodes that may still have the token's queue entry.
+func (t *tracker) queueNodes() nodeset.Mask {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.queuedAt
+}
+
+// trackQueueEntryLocked updates queuedAt with an answer that t.state has not seen yet. A poll may add the
+// entry, and a grant removes it.
+func (t *tracker) trackQueueEntryLocked(req *request, a node.Answer) {
+	isPoll := req.Op == node.OpQueue
+	// If a node has our value although we have not set it, its queue has granted the key.
+	foundGrant := a.Replaced && req.Old == req.Value && !t.state.MayBeSetOn(req.Index)
+	switch {
+	case isPoll && a.Vote == node.VoteYes, foundGrant:
+		t.queuedAt &^= nodeset.Bit(req.Index)
+	case isPoll:
+		t.queuedAt = nodeset.Bit(req.Index)
+	}
+}

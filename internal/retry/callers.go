@@ -171,7 +171,7 @@ func (p Place) NoteInterruption(ctx context.Context) {
 // Release starts to release the holder's key, and gives up the place. It hands the key directly
 // to the next caller if one is waiting and other clients have not waited too long.
 func (p Place) Release(key *lockkey.Key, timeout time.Duration) *lockkey.Release {
-	if p.entry != nil {
+	if p.entry != nil && !key.MayBeQueued() {
 		if next, wake := p.entry.Handoff(); next != nil {
 			defer wake()
 			next.key = lockkey.New(&next.spec)
