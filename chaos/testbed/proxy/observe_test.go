@@ -3,10 +3,12 @@ package proxy_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/embedded"
 )
 
 func TestAnObserverSeesEachCommandWithItsReplyAndFault(t *testing.T) {
@@ -36,4 +38,31 @@ func TestAnObserverSeesEachCommandWithItsReplyAndFault(t *testing.T) {
 			require.Equal(t, want, <-seen, kind)
 		})
 	}
+}
+
+// A report needs the reply to explain what a late request has done.
+func TestAnObserverSeesTheReplyToAClientThatHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, stop := embedded.Start(1)
+		t.Cleanup(stop)
+		p := proxy.New(nodes[0].Dial, 1)
+		t.Cleanup(func() { require.NoError(t, p.Close()) })
+		seen := make(chan string, 2)
+		p.Observe(func([]string) func([]byte, proxy.Kind) {
+			return func(reply []byte, _ proxy.Kind) { seen <- string(reply) }
+		})
+
+		w := dial(t, p)
+		nodes[0].Hang()
+		w.send("INCR n")
+		w.send("INCR n")
+		require.NoError(t, w.Close())
+		synctest.Wait()
+		nodes[0].Resume()
+		synctest.Wait()
+
+		require.Len(t, seen, 2)
+		require.Equal(t, ":1\r\n", <-seen)
+		require.Equal(t, ":2\r\n", <-seen)
+	})
 }

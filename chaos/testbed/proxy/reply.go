@@ -43,6 +43,9 @@ func (s *session) reply(raw []byte) {
 	}
 	s.answerLocked(s.nextLocked(), raw)
 	s.sendInjectedLocked()
+	if s.draining && len(s.slots) == 0 {
+		_ = s.upstream.Close()
+	}
 }
 
 // forwardUnsolicited forwards server data that is not the reply to a request.

@@ -36,6 +36,7 @@ type session struct {
 	dropReplies bool     // guarded by mu: all further replies are dropped
 	silenced    bool     // guarded by mu: Proxy.Silence was called
 	hungUp      bool     // guarded by mu: the proxy has sent EOF to the client
+	draining    bool     // guarded by mu: the last pending reply closes upstream
 	clientGone  bool     // guarded by mu
 	serverGone  bool     // guarded by mu
 	ended       bool     // guarded by mu
@@ -129,13 +130,23 @@ func (s *session) writeRequests() {
 			return
 		case p.operation == finish:
 			_ = w.w.Flush()
-			s.mu.Lock()
-			closeWrite(s.upstream)
-			s.mu.Unlock()
+			s.finishRequests()
 		default:
 			s.write(w, p)
 		}
 	}
+}
+
+// finishRequests tells the server that no more requests follow. A connection that cannot be
+// half-closed stays open for the pending replies, which an observer needs.
+func (s *session) finishRequests() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, ok := s.upstream.(halfCloser); !ok && len(s.slots) > 0 {
+		s.draining = true
+		return
+	}
+	closeWrite(s.upstream)
 }
 
 // write sends a request to the server.
@@ -208,9 +219,12 @@ func (s *session) hangUp() {
 	}
 }
 
+// A halfCloser is a connection that can send EOF and still receive.
+type halfCloser interface{ CloseWrite() error }
+
 // closeWrite half-closes conn, or closes it fully if it does not support half-closing.
 func closeWrite(conn net.Conn) {
-	if half, ok := conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := conn.(halfCloser); ok {
 		_ = half.CloseWrite()
 		return
 	}
