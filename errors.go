@@ -96,7 +96,7 @@ func Outcome(err error) string {
 	case errors.Is(err, ErrKeepAliveLimit):
 		return "limit"
 	case errors.Is(err, ErrLost):
-		if errors.As(err, &q) && errors.Is(q.Class, ErrLost) && !errors.Is(err, errEnded) {
+		if isDenied(err) {
 			return "denied"
 		}
 		return "expired"
@@ -120,6 +120,16 @@ func Outcome(err error) string {
 	default:
 		return "error"
 	}
+}
+
+// isDenied reports whether a loss occurred because the nodes no longer had the key.
+func isDenied(loss error) bool {
+	var run *RunError
+	if errors.As(loss, &run) && run.Lost != nil { // a RunError hides the QuorumError of its loss
+		loss = run.Lost
+	}
+	var q *QuorumError
+	return errors.As(loss, &q) && errors.Is(q.Class, ErrLost) && !errors.Is(loss, errEnded)
 }
 
 // An endError describes the end of a lock: ErrLost or ErrReleased, and its causes.

@@ -10,11 +10,14 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/story"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 // logged runs the scenario of package story and returns its log at the given level, omitting
@@ -145,4 +148,32 @@ func TestLogsHaveValidUTF8(t *testing.T) {
 	}}))
 	redlock.LogTrace(logger).AcquireDone(ctx, redlock.AcquireDoneInfo{LockInfo: redlock.LockInfo{Name: "id:\xff"}})
 	assert.Equal(t, []string{"id:\uFFFD"}, names)
+}
+
+func TestTheOutcomeOfDoSaysWhyItsLockWasLost(t *testing.T) {
+	const ttl = 10 * time.Second
+	deleteKey := func(n *redlocktest.Node) { n.Delete(lockName) }
+	for name, test := range map[string]struct {
+		fault func(*redlocktest.Node)
+		work  time.Duration
+		want  string
+	}{
+		"the release finds no key":  {fault: deleteKey, want: "denied"},
+		"an extension finds no key": {fault: deleteKey, work: ttl, want: "denied"},
+		"the nodes are down":        {fault: (*redlocktest.Node).Down, work: ttl, want: "expired"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				err := c.client.Do(t.Context(), lockName, ttl, func(context.Context, *redlock.Lock) error {
+					synctest.Wait()
+					for _, n := range c.nodes {
+						test.fault(n)
+					}
+					time.Sleep(test.work)
+					return nil
+				})
+				assert.Equal(t, test.want, redlock.Outcome(err), "%v", err)
+			})
+		})
+	}
 }
