@@ -259,7 +259,7 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
-// Only a grant takes a waiter out of the queue. If a winner without a grant stayed there, the node
+// A waiter that wins without a grant is still in the queue. If it stayed there, the node
 // would later grant the key to a lock that has ended, and the other waiters would be stuck.
 func TestALockThatWasWonWithoutAGrantLeavesTheQueueWhenItEnds(t *testing.T) {
 	// Each function frees some nodes just after the announcement.
@@ -304,15 +304,18 @@ func TestALockThatWasWonWithoutAGrantLeavesTheQueueWhenItEnds(t *testing.T) {
 					_, before := c.queue()
 					require.Len(t, before, 1)
 
+					released := time.Now()
 					require.NoError(t, got.lock.Release(t.Context()))
 					time.Sleep(3 * farRoundTrip)
 					_, after := c.queue()
-					assert.NotContains(t, after, before[0])
-					if end.hasNextCall {
-						released := time.Now()
-						require.NoError(t, (<-next).err)
-						assert.Less(t, time.Since(released), time.Second)
+					if !end.hasNextCall {
+						assert.Empty(t, after)
+						return
 					}
+
+					assert.NotContains(t, after, before[0]) // the next caller may have queued by now
+					require.NoError(t, (<-next).err)
+					assert.Less(t, time.Since(released), time.Second)
 				})
 			})
 		}
