@@ -93,7 +93,7 @@ func (k *Key) PassGrant(spec *Spec) *Key {
 func (k *Key) Granted() bool { return k.granted || k.early }
 
 // MayBeQueued reports whether a node may still have the token in its queue, as after an early attempt
-// that has won without a grant. Such a key must not be handed off. A swap leaves the queue entry, and
+// that has won without a grant. Such a key must not be handed off. A swap keeps the queue entry, and
 // a later grant to it would block the other waiters for grantTTL.
 func (k *Key) MayBeQueued() bool { return k.tracker.queueNodes() != 0 }
 
@@ -104,8 +104,8 @@ func (t *tracker) queueNodes() nodeset.Mask {
 	return t.queuedAt
 }
 
-// trackQueueEntryLocked updates queuedAt with an answer that t.state has not seen yet. A poll may add the
-// entry, and a grant removes it.
+// trackQueueEntryLocked updates queuedAt after an answer: a poll may add the entry, and a grant
+// removes it. Call it before t.state records the answer.
 func (t *tracker) trackQueueEntryLocked(req *request, a node.Answer) {
 	isPoll := req.Op == node.OpQueue
 	// If a node has our value although we have not set it, its queue has granted the key.

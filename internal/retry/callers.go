@@ -169,7 +169,8 @@ func (p Place) NoteInterruption(ctx context.Context) {
 }
 
 // Release starts to release the holder's key, and gives up the place. It hands the key directly
-// to the next caller if one is waiting and other clients have not waited too long.
+// to the next caller if one is waiting, other clients have not waited too long, and the key has left
+// the node's queue.
 func (p Place) Release(key *lockkey.Key, timeout time.Duration) *lockkey.Release {
 	if p.entry != nil && !key.MayBeQueued() {
 		if next, wake := p.entry.Handoff(); next != nil {
