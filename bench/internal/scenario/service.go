@@ -39,6 +39,7 @@ const (
 	extremeLoad   = "4000/s, workers"
 	belowCapacity = "80/s, 4 replicas"
 	aboveCapacity = "200/s, 4 replicas"
+	quietClient   = "4/s, quiet client"
 )
 
 func serviceCases(ours, peer, fastRetry contender.Contender) []serviceCase {
@@ -58,7 +59,7 @@ func serviceCases(ours, peer, fastRetry contender.Contender) []serviceCase {
 		{name: extremeLoad, load: withWorkers(4000), clients: []contender.Contender{ours}},
 		{name: belowCapacity, load: replicas(20, 20, 20, 20), clients: all},
 		{name: aboveCapacity, load: replicas(50, 50, 50, 50), clients: defaults},
-		{name: "4/s, quiet client", load: replicas(4, 50, 50, 50, 50), clients: defaults, quiet: true, target: 99},
+		{name: quietClient, load: replicas(4, 50, 50, 50, 50), clients: defaults, quiet: true},
 	}
 }
 
@@ -182,10 +183,11 @@ func (t *table) addService(subject string, c serviceCase, r contention.ServiceRe
 
 // serviceRatios returns the ratios for which our client has a target.
 func (t *table) serviceRatios(peer string) []report.Sample {
-	ratios := t.ratios(
-		Comparison{Of: report.Ours, To: peer, Quantity: workerTurns, Relation: report.AtLeast, Targets: map[string]float64{lightLoad: 0.9, afterLongHold: 0.9}},
-		Comparison{Of: report.Ours, To: peer, Quantity: shareServed, Relation: report.AtLeast, Targets: map[string]float64{belowCapacity: 1, aboveCapacity: 1}},
-	)
+	served := map[string]float64{
+		lightLoad: 0.9, afterLongHold: 0.9, moderateLoad: 0.9, quietClient: 0.9,
+		belowCapacity: 1, aboveCapacity: 1,
+	}
+	ratios := t.ratios(Comparison{Of: report.Ours, To: peer, Quantity: shareServed, Relation: report.AtLeast, Targets: served})
 
 	grants := func(name string) *report.Sample { return t.find(report.Ours, serviceParams(name), serviceGrants) }
 	for _, name := range []string{heavyLoad, extremeLoad} {
