@@ -123,17 +123,25 @@ func (l *lockLoad) request(client *redlock.Client, s service) error {
 func (l *lockLoad) startWorkers(newClient func(*testing.T, *redlock.Options) *redlock.Client) *atomic.Int64 {
 	turns := &atomic.Int64{}
 	for range 3 {
-		client := newClient(l.t, nil)
-		l.running.Go(func() {
-			for time.Now().Before(l.end) {
-				assert.NoError(l.t, l.hold(l.t.Context(), client, 300*time.Millisecond))
-				turns.Add(1)
-				time.Sleep(100 * time.Millisecond)
-			}
-		})
-		time.Sleep(10 * oneWay)
+		l.startWorker(newClient(l.t, nil), worker{hold: 300 * time.Millisecond, pause: 100 * time.Millisecond}, turns)
 	}
 	return turns
+}
+
+// A worker asks for the lock in a loop, without a time limit.
+type worker struct{ hold, pause time.Duration }
+
+// startWorker starts w on client, and sleeps until it has had time to join the queue. Each hold adds
+// one to holds.
+func (l *lockLoad) startWorker(client *redlock.Client, w worker, holds *atomic.Int64) {
+	l.running.Go(func() {
+		for time.Now().Before(l.end) {
+			assert.NoError(l.t, l.hold(l.t.Context(), client, w.hold))
+			holds.Add(1)
+			time.Sleep(w.pause)
+		}
+	})
+	time.Sleep(10 * oneWay)
 }
 
 // servedAfter returns how many requests are served between the end of warmUp and the last arrival.

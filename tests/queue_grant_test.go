@@ -164,11 +164,11 @@ func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 	}
 }
 
-// contendWithOtherNames returns how many locks each client gets in ten seconds. Client 0
-// has its own names for the nodes.
+// contendWithOtherNames returns how many locks each client gets in 20 s. Client 0 has its own
+// names for the nodes, and needs over a second to leave each queue that releases bypass.
 func (c *queueCase) contendWithOtherNames(t *testing.T, legacy bool, others, spelling int) []int {
 	queueNode := c.queueNode(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	var all sync.WaitGroup
 	for caller := others; caller >= 0; caller-- {

@@ -79,8 +79,18 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "runs-never-end", Breaks: "local handoffs have no limit, so one client can starve the other clients",
-		Edits:  []Edit{{"Entry.turnIncludes", "age <= ShortTurn && next.joinedAt < e.since", "hit(true)"}},
+		Edits:  []Edit{{"Entry.Handoff", "e.turn.handoffs >= e.turn.allowed || age > MaxTurn", "(e.turn.handoffs >= e.turn.allowed || age > MaxTurn) && hit(false)"}},
 		Trials: queued("crowd"), Killers: []string{check.CheckOrder},
+	},
+	{
+		Name: "turn-ignores-its-callers", Breaks: "two callers that ask again at once prolong every turn of their client to the time limit",
+		Edits:  []Edit{{"Entry.Handoff", "e.turn.handoffs >= e.turn.allowed", "e.turn.handoffs >= e.turn.allowed && hit(false)"}},
+		Trials: byTest("TestALightServiceIsServedBesideProcessesWithTwoWorkers"), Killers: []string{killTest},
+	},
+	{
+		Name: "turn-ignores-its-age", Breaks: "a client with many callers and long holds keeps the lock until it has served all of them",
+		Edits:  []Edit{{"Entry.Handoff", "age > MaxTurn", "age > MaxTurn && hit(false)"}},
+		Trials: byTest("TestCallersWithLongWorkLetOthersInAfterATurn"), Killers: []string{killTest},
 	},
 	{
 		Name: "turn-lost", Breaks: "a caller whose context ends during its turn does not pass the turn to the next local caller",
@@ -99,13 +109,23 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "short-turn-looks-bypassed", Breaks: "a waiter that polls often leaves its queue during another client's turn",
-		Edits:  []Edit{{"frontWatch.observe", "waited > shortTurnWait", "hit(true)"}},
+		Edits:  []Edit{{"frontWatch.observe", "waited > longestTurns", "hit(true)"}},
 		Trials: byTest("TestFrequentPollsDoNotMistakeALongTurnForABypassedQueue"), Killers: []string{killTest},
 	},
 	{
 		Name: "expiring-caller-keeps-the-grant", Breaks: "a caller that is about to give up wastes its client's turn",
-		Edits:  []Edit{{"Loop.stepAside", "entry == nil", "hit(true)"}},
-		Trials: byTest("TestACallerWithoutTimeForItsAttemptLetsTheNextCallerGoFirst"), Killers: []string{killTest},
+		Edits:  []Edit{{"Loop.leave", "l.place.GiveUp()", "reached()"}},
+		Trials: byTest("TestAfterACallerGivesUpTheClientPrefersCallersWithTimeLeft"), Killers: []string{killTest},
+	},
+	{
+		Name: "deadline-of-acquire-ignored", Breaks: "a hold that ends at the deadline of Acquire is not a sign of overload if Release gets another context",
+		Edits:  []Edit{{"Lock.deleteKey", "l.key.DeadlineExceeded()", "l.key.DeadlineExceeded() && hit(false)"}},
+		Trials: byTest("TestOverloadLeavesEachRequestTimeForItsWork"), Killers: []string{killTest},
+	},
+	{
+		Name: "overload-never-ends", Breaks: "a client that always has callers keeps skipping the oldest after one caller has given up",
+		Edits:  []Edit{{"overload.skips", "now < o.until", "(now < o.until || o.patience > 0 && hit(true))"}},
+		Trials: byTest("TestOneCancelledRequestDoesNotStarveLaterRequests"), Killers: []string{killTest},
 	},
 	{
 		Name: "queue-not-left", Breaks: "a waiter that gives up stays in the node's queue",
@@ -237,7 +257,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "bypassed-queue-kept", Breaks: "the first waiter stays in a queue that releases bypass",
-		Edits:  []Edit{{"frontWatch.observe", "tooOften || tooLong", "(tooOften || tooLong) && hit(false)"}},
+		Edits:  []Edit{{"frontWatch.observe", "waited > longestTurns", "waited > longestTurns && hit(false)"}},
 		Trials: byTest("TestAClientWithOtherHostNamesIsNotStarved"), Killers: []string{killTest},
 	},
 	{

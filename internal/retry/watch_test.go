@@ -27,11 +27,10 @@ func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
 	}{
 		{"checks of one holder back off", 1, time.Second, "AAAAAAAAA", "nununnnun"},
 		{"a new holder restarts the checks", 1, ms, "AAABB", "nunnu"},
-		{"more changes than handoffs explain", 1, 100 * ms, "ABCDEFGHIJK", "nnnnnnnnnnb"},
-		{"changes for longer than a turn", 1, 200 * ms, "ABCDEFGH", "nnnnnnnb"},
-		{"any number of changes in a short turn", 1, 20 * ms, "ABCDEFGHIJKLMNO", "nnnnnnnnnnnnnnn"},
-		{"a second change at the handoff time limit", 1, time.Second, "ABC", "nnn"},
-		{"a second change after the handoff time limit", 1, time.Second + 1, "ABC", "nnb"},
+		{"changes for longer than two turns", 1, 200 * ms, "ABCDEFGHI", "nnnnnnnnb"},
+		{"any number of changes in two turns", 1, 80 * ms, "ABCDEFGHIJKLMNO", "nnnnnnnnnnnnnnn"},
+		{"a second change at the end of two turns", 1, 1200 * ms, "ABC", "nnn"},
+		{"a second change after two turns", 1, 1200*ms + 1, "ABC", "nnb"},
 		{"a single change", 1, time.Minute, "AAB", "nun"},
 		{"only the first waiter can tell", 2, time.Second, "ABCDEFGHIJK", "nnnnnnnnnnn"},
 	} {

@@ -46,11 +46,11 @@ func TestEachTurnOfAClientCostsOneMoreCommandPerNodeAndAPoll(t *testing.T) {
 		locksPerTurn float64
 	}{
 		{goroutines: 1, perLock: time.Millisecond, locksPerTurn: 1},
-		{goroutines: 2, perLock: time.Millisecond, locksPerTurn: 9},
+		{goroutines: 2, perLock: time.Millisecond, locksPerTurn: 2},
 		{goroutines: 16, perLock: time.Millisecond, locksPerTurn: 16},
-		{goroutines: 128, perLock: 12 * time.Millisecond, locksPerTurn: 21},
-		{goroutines: 128, perLock: 50 * time.Millisecond, locksPerTurn: 9},
-		{goroutines: 128, perLock: 400 * time.Millisecond, locksPerTurn: 3},
+		{goroutines: 128, perLock: 12 * time.Millisecond, locksPerTurn: 42},
+		{goroutines: 128, perLock: 50 * time.Millisecond, locksPerTurn: 11},
+		{goroutines: 128, perLock: 400 * time.Millisecond, locksPerTurn: 2},
 	} {
 		got := waiters{clients: 2, goroutines: c.goroutines}.formula(5, c.perLock)
 		assert.InDelta(t, 1+(1+1./5)/c.locksPerTurn, got, 1e-15, "%+v", c)

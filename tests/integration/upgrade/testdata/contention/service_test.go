@@ -23,7 +23,7 @@ func TestAQuietReleasedClientIsServedBesideOverloadedReplicas(t *testing.T) {
 	const (
 		length = 30 * time.Second
 		ttl    = 10 * time.Second
-		limit  = 2 * time.Second
+		limit  = 3 * time.Second // longer than a round of the four replicas' turns, which takes over 2 s
 	)
 	for _, retryMax := range []time.Duration{0, 20 * time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond} {
 		t.Run(fmt.Sprint("RetryMax ", retryMax), func(t *testing.T) {
