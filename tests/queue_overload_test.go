@@ -38,30 +38,44 @@ func TestAfterACallerGivesUpTheClientPrefersCallersWithTimeLeft(t *testing.T) {
 	}
 }
 
-func TestCancellingTheContextAfterAcquireKeepsTheArrivalOrder(t *testing.T) {
-	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-		holder := mustAcquire(t, c.client(t, nil), time.Minute)
-		time.AfterFunc(time.Second, func() { assert.NoError(t, holder.Release(t.Context())) })
+func TestAHoldThatOutlastsTheDeadlineOfAcquireCountsAsGivingUp(t *testing.T) {
+	for _, test := range []struct {
+		name        string
+		cancelEarly bool
+		want        []int
+	}{
+		{name: "the deadline passes during the hold", want: []int{3, 2}},
+		{name: "the context only limited the wait", cancelEarly: true, want: []int{2, 3}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+				holder := mustAcquire(t, c.client(t, nil), time.Minute)
+				time.AfterFunc(time.Second, func() { assert.NoError(t, holder.Release(t.Context())) })
 
-		var all sync.WaitGroup
-		client := c.client(t, nil)
-		all.Go(func() {
-			time.Sleep(100 * time.Millisecond)
-			c.queue(t.Context(), t, &all, 2, client, 0)
-			time.Sleep(time.Second)
-			c.queue(t.Context(), t, &all, 3, client, 0)
+				var all sync.WaitGroup
+				client := c.client(t, nil)
+				all.Go(func() {
+					time.Sleep(100 * time.Millisecond)
+					c.queue(t.Context(), t, &all, 2, client, 0)
+					time.Sleep(time.Second)
+					c.queue(t.Context(), t, &all, 3, client, 0)
+				})
+
+				ctx, cancel := context.WithTimeout(t.Context(), 1100*time.Millisecond)
+				defer cancel()
+				lock, err := client.Acquire(ctx, lockName, time.Minute)
+				require.NoError(t, err)
+				if test.cancelEarly {
+					cancel()
+				}
+
+				time.Sleep(200 * time.Millisecond)
+				require.NoError(t, lock.Release(t.Context()))
+				all.Wait()
+				assert.Equal(t, test.want, c.order)
+			})
 		})
-
-		wait, cancel := context.WithTimeout(t.Context(), 1100*time.Millisecond)
-		lock, err := client.Acquire(wait, lockName, time.Minute)
-		cancel()
-		require.NoError(t, err)
-		time.Sleep(200 * time.Millisecond) // beyond the deadline, which no longer applies
-		require.NoError(t, lock.Release(t.Context()))
-		all.Wait()
-
-		assert.Equal(t, []int{2, 3}, c.order)
-	})
+	}
 }
 
 // The workers keep the client's wait list from ever becoming empty. In arrival order, a request waits

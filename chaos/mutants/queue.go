@@ -109,7 +109,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "short-turn-looks-bypassed", Breaks: "a waiter that polls often leaves its queue during another client's turn",
-		Edits:  []Edit{{"frontWatch.observe", "waited > longestTurns", "hit(true)"}},
+		Edits:  []Edit{{"frontWatch.observe", "waited > longestTurns", "(waited > longestTurns || hit(true))"}},
 		Trials: byTest("TestFrequentPollsDoNotMistakeALongTurnForABypassedQueue"), Killers: []string{killTest},
 	},
 	{
@@ -120,7 +120,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "deadline-of-acquire-ignored", Breaks: "a hold that ends at the deadline of Acquire is not a sign of overload if Release gets another context",
 		Edits:  []Edit{{"Lock.deleteKey", "l.key.DeadlineExceeded()", "l.key.DeadlineExceeded() && hit(false)"}},
-		Trials: byTest("TestOverloadLeavesEachRequestTimeForItsWork"), Killers: []string{killTest},
+		Trials: byTest("TestAHoldThatOutlastsTheDeadlineOfAcquireCountsAsGivingUp"), Killers: []string{killTest},
 	},
 	{
 		Name: "overload-never-ends", Breaks: "a client that always has callers keeps skipping the oldest after one caller has given up",
