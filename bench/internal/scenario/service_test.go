@@ -93,8 +93,8 @@ func TestServiceFailsIfHoldsOverlap(t *testing.T) {
 
 func TestServiceRatiosCompareWithThePeerAndWithModerateLoad(t *testing.T) {
 	var figures table
-	for name, v := range map[string]float64{lightLoad: 45, aboveCapacity: 49, moderateLoad: 100, heavyLoad: 80, extremeLoad: 79} {
-		for _, quantity := range []string{workerTurns, shareServed, serviceGrants} {
+	for name, v := range map[string]float64{lightLoad: 45, quietClient: 44, aboveCapacity: 49, moderateLoad: 100, heavyLoad: 80, extremeLoad: 79} {
+		for _, quantity := range []string{shareServed, serviceGrants} {
 			figures.add(report.Ours, serviceParams(name), quantity, report.Number, v, nil)
 			figures.add("peer", serviceParams(name), quantity, report.Number, 50, nil)
 		}
@@ -104,5 +104,6 @@ func TestServiceRatiosCompareWithThePeerAndWithModerateLoad(t *testing.T) {
 	for _, r := range figures.serviceRatios("peer") {
 		met[r.Param("what")] = r.Met()
 	}
-	assert.Equal(t, map[string]bool{lightLoad: true, aboveCapacity: false, heavyLoad: true, extremeLoad: false}, met)
+	want := map[string]bool{lightLoad: true, quietClient: false, aboveCapacity: false, moderateLoad: true, heavyLoad: true, extremeLoad: false}
+	assert.Equal(t, want, met)
 }
