@@ -27,9 +27,10 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 
 // Acquire acquires the named lock for ttl, and waits if it is held or no quorum is available.
 //
-// Clients normally take turns in arrival order. In its turn, a client serves its oldest callers,
-// except for those that are about to run out of time. With [Options].Polling, SkipHeld or
-// Attempts, or if no node can keep a queue, callers retry with backoff and jitter instead.
+// Clients normally take turns in arrival order. In its turn, a client serves its oldest callers.
+// After a caller has given up, the client briefly prefers newer callers, which have more time left;
+// see "Turns" in docs/algorithm.md. With [Options].Polling, SkipHeld or Attempts, or if no node can
+// keep a queue, callers retry with backoff and jitter instead.
 //
 // ctx and Options.WaitLimit limit the wait, but not the life of the lock. When either ends,
 // the error wraps the class of the latest failure, such as [ErrHeld], or [ErrNoQuorum] if the
