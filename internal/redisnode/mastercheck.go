@@ -21,6 +21,8 @@ const (
 	// maxMasterAge is the age at which a request also waits for that check. The difference lets a
 	// node in steady use check in the background.
 	maxMasterAge = 2 * time.Second
+	// minCheckInterval limits the rate of checks for locks with very short TTLs.
+	minCheckInterval = 100 * time.Millisecond
 )
 
 var errMasterMoved = errors.New("the Sentinels name another master")
@@ -66,13 +68,19 @@ func (s *sender) checkOutdatedMaster() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn != nil && s.conn.masterAgeLocked() >= maxMasterAge {
-		s.conn.startMasterCheckLocked()
+		s.conn.startMasterCheckLocked(masterCheckInterval)
 	}
 }
 
-// startMasterCheckLocked starts checkMaster if it is due.
-func (c *conn) startMasterCheckLocked() {
-	if c.check.running || c.masterAgeLocked() < masterCheckInterval {
+// checkIntervalFor returns the age of the last check at which an extension by ttl starts the next
+// check. A new master must be found well before its copy of the key expires.
+func checkIntervalFor(ttl time.Duration) time.Duration {
+	return min(max(ttl/10, minCheckInterval), masterCheckInterval)
+}
+
+// startMasterCheckLocked starts checkMaster if the last check is at least interval old.
+func (c *conn) startMasterCheckLocked(interval time.Duration) {
+	if c.check.running || c.masterAgeLocked() < interval {
 		return
 	}
 	now := time.Now()
@@ -165,11 +173,31 @@ func (c *conn) followMaster(master string, began time.Time) {
 	} else {
 		s.redial.progress = time.Now() // restarts the timeouts of the requests that have waited
 		results = c.abandonLocked(errMasterMoved)
+		s.recordMasterLocked(master)
 	}
 	s.mu.Unlock()
 
 	c.wakeMasterWaiters()
 	s.deliver(results)
+}
+
+// WatchMaster calls moved in a new goroutine whenever the node's Sentinel group has a new master.
+// Requests that are sent from then on go to that master.
+func (n *Node) WatchMaster(moved func()) {
+	n.sender.mu.Lock()
+	defer n.sender.mu.Unlock()
+	n.sender.masterMoved = moved
+}
+
+// recordMasterLocked records the master that a check or a dial has found, and reports a change.
+func (s *sender) recordMasterLocked(master string) {
+	if master == "" {
+		return
+	}
+	if moved := s.master != "" && s.master != master; moved && s.masterMoved != nil {
+		go s.masterMoved()
+	}
+	s.master = master
 }
 
 // follow closes the listener unless it is connected to the address master. The new master would
