@@ -29,7 +29,15 @@ groups:
       - alert: RedlockNoSpareNode
         expr: |
           (
-            count by (job, instance) (redlock_node_up == 0 or redlock_node_votes_at_timestamp_seconds > time())
+            count by (job, instance) (
+              # An idle client cannot see a node recover. So a node counts as down only if the client
+              # is still in use, or if the failure has lasted from one use to the next.
+              redlock_node_up == 0
+              and on (job, instance)
+              (increase(redlock_node_answers_total[3m]) > 0 or redlock_node_up offset 10m == 0)
+              or
+              redlock_node_votes_at_timestamp_seconds > time()
+            )
             >= floor((count by (job, instance) (redlock_node_up) - 1) / 2)
           )
           and on (job, instance)
@@ -69,6 +77,8 @@ groups:
       - alert: RedlockNodeDown
         expr: |
           redlock_node_up == 0
+          and on (job, instance) # as in RedlockNoSpareNode
+          (increase(redlock_node_answers_total[3m]) > 0 or redlock_node_up offset 10m == 0)
           and on (job, instance)
           sum by (job, instance) (increase(redlock_node_answers_total[10m])) > 0
           unless on (job, instance)

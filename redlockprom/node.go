@@ -110,7 +110,12 @@ func (m *Metrics) nodeChanged(h redlock.NodeHealth) {
 	if !h.VotesAt.IsZero() {
 		n.votesAt.Set(float64(h.VotesAt.UnixMilli()) / 1000)
 	}
-	n.note(func() { n.silent = h.State == redlock.NodeSuspect || h.State == redlock.NodeDown })
+	n.note(func() {
+		n.silent = h.State == redlock.NodeSuspect || h.State == redlock.NodeDown
+		if h.State == redlock.NodeUp { // the client has no fault left to check again
+			n.refused = [node.OpCount]bool{}
+		}
+	})
 }
 
 func (m *Metrics) healed(_ context.Context, i redlock.HealedInfo) {

@@ -75,7 +75,7 @@ func (x *index) inFlight() time.Duration {
 
 // endedBeforeReplies reports whether the call that ended with e was interrupted too early to learn
 // that the nodes are healthy. A wait limit then returns ErrNoQuorum without evidence. Such a call may
-// also report an outage that is over, because a client sends no health checks.
+// also report an outage that is over, because a client checks a failed node only while in use.
 func (x *index) endedBeforeReplies(e *history.Event, called history.Span) bool {
 	return (e.Text == interrupt.NoEvidence || e.Text == interrupt.KnownOutage) && !x.hadTimeForEvidence(called)
 }

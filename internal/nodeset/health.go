@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -54,10 +55,6 @@ const (
 	refusing               // it fails at once, so asking it costs nothing
 )
 
-// forgetErrorsAfter is the number of consecutive successful replies after which transient
-// errors no longer count. The operation that met the error may never be sent again.
-const forgetErrorsAfter = 8
-
 // health is the record of a node's recent behavior. The zero value is a healthy node.
 type health struct {
 	reach reach
@@ -66,7 +63,9 @@ type health struct {
 	rejections [node.OpCount]rejection // by operation
 	login      error                   // a problem with the credentials that fails no request yet
 	shardFails bool                    // a master of a sharded node is failing; see shardHealth
-	successes  int                     // consecutive replies without an error
+	rejected   bool                    // the latest reply was an error
+
+	recheckedAt time.Time // when the latest recheck was sent; see recheck.go
 
 	young   string    // the run ID of a process within its restart window, or ""
 	votesAt time.Time // when that window ends
@@ -78,13 +77,32 @@ type health struct {
 
 // A rejection is the error with which a node last answered an operation.
 type rejection struct {
-	kind      string // the first words of the message, or "" if there was no error
-	permanent bool
+	kind       string // the first words of the message, or "" if there was no error
+	permanent  bool
+	serverWide bool      // the error concerns all writes, as in a restart or a failover
+	denied     bool      // the error is a missing permission
+	staleAt    time.Time // from this time on, an acquisition without an error clears the rejection
 }
 
-func rejectionOf(err error) rejection {
+func rejectionOf(op node.Op, err error, now time.Time) rejection {
 	words := strings.Fields(err.Error())
-	return rejection{strings.Join(words[:min(len(words), 3)], " "), errors.Is(err, node.ErrConfig)}
+	r := rejection{
+		kind:       strings.Join(words[:min(len(words), 3)], " "),
+		permanent:  errors.Is(err, node.ErrConfig),
+		serverWide: redisnode.IsTransient(err),
+		denied:     redisnode.IsDenied(err),
+		staleAt:    now.Add(RecheckAfter),
+	}
+	if r.permanent && op != node.OpAcquire && op != node.OpLook {
+		r.staleAt = now.Add(configErrorLife)
+	}
+	return r
+}
+
+func (r rejection) isStale(now time.Time) bool { return r.kind != "" && !now.Before(r.staleAt) }
+
+func (r rejection) hasSameCause(other rejection) bool {
+	return r.kind == other.kind && r.permanent == other.permanent
 }
 
 func (h *health) state() State {
@@ -107,7 +125,7 @@ func (h *health) state() State {
 // for example, concerns only some commands or keys.
 func (h *health) isRejecting() bool {
 	isTransient := func(r rejection) bool { return r.kind != "" && !r.permanent }
-	return h.successes == 0 && slices.ContainsFunc(h.rejections[:], isTransient)
+	return h.rejected && slices.ContainsFunc(h.rejections[:], isTransient)
 }
 
 // record records the answer to op, with or without a reply, and reports whether that is a change.
@@ -130,21 +148,29 @@ func (h *health) replied(op node.Op, a node.Answer, restart *RestartError, now t
 	} else if restart == nil && a.RunID != "" {
 		h.young, h.votesAt = "", time.Time{}
 	}
-	if a.Vote == node.VoteError {
-		h.rejections[op], h.successes = rejectionOf(a.Err), 0
+
+	h.rejected = a.Vote == node.VoteError
+	if h.rejected {
+		h.rejections[op] = rejectionOf(op, a.Err, now)
 		h.err, h.errAt = a.Err, now
 	} else {
-		h.rejections[op] = rejection{}
-		h.successes++
+		h.accepted(op, now)
 	}
-	if h.successes == forgetErrorsAfter {
-		for op, r := range h.rejections {
-			if !r.permanent {
-				h.rejections[op] = rejection{}
-			}
+	return h.changedFrom(state, now) || restarted || state == Faulty && !h.rejections[op].hasSameCause(previous)
+}
+
+// accepted clears the rejection of op. An acquisition shows that the node can vote, so it also clears
+// the stale and server-wide rejections of other operations, which may never be sent again.
+func (h *health) accepted(op node.Op, now time.Time) {
+	h.rejections[op] = rejection{}
+	if op != node.OpAcquire {
+		return
+	}
+	for other, r := range h.rejections {
+		if r.serverWide || r.isStale(now) {
+			h.rejections[other] = rejection{}
 		}
 	}
-	return h.changedFrom(state, now) || restarted || state == Faulty && h.rejections[op] != previous
 }
 
 // failed records a request that got no reply, and reports whether the state has changed.

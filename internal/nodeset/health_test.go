@@ -26,7 +26,7 @@ func TestAnswersChangeTheHealthState(t *testing.T) {
 		refused  = acquire(node.VoteNotSent, errors.New("connection refused"))
 		oom      = acquire(node.VoteError, errors.New("OOM command not allowed"))
 		noPerm   = acquire(node.VoteError, node.ConfigError(errors.New("NOPERM")))
-		releases = slices.Repeat([]event{{node.OpRelease, yes.Answer}}, forgetErrorsAfter)
+		releases = slices.Repeat([]event{{node.OpRelease, yes.Answer}}, 100)
 	)
 	for _, c := range []struct {
 		name    string
@@ -45,8 +45,7 @@ func TestAnswersChangeTheHealthState(t *testing.T) {
 		{"a repeated error", []event{oom, oom}, Faulty, reachable, 1},
 		{"a different error", []event{oom, noPerm}, Faulty, reachable, 2},
 		{"the rejected operation succeeds", []event{noPerm, yes}, Up, reachable, 2},
-		{"a transient error is remembered", append([]event{oom}, releases[1:]...), Faulty, reachable, 1},
-		{"a transient error is forgotten", append([]event{oom}, releases...), Up, reachable, 2},
+		{"a full node still accepts deletes", append([]event{oom}, releases...), Faulty, reachable, 1},
 		{"a configuration error stays", append([]event{noPerm}, releases...), Faulty, reachable, 1},
 		{"local failures", []event{acquire(node.VoteNotSent, node.ErrWithdrawn), acquire(node.VoteNotSent, node.ErrBusy)}, Up, reachable, 0},
 		{"an unsent queue request", []event{{node.OpQueue, refused.Answer}}, Up, reachable, 0},

@@ -1,0 +1,169 @@
+package redlock
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// NodeState is the state of a node, as one client sees it.
+type NodeState uint8
+
+// The states of a node.
+const (
+	NodeUp        NodeState = iota + 1 // no problem is known
+	NodeFaulty                         // it replies to some commands with an error, or its credentials cannot be renewed
+	NodeSuspect                        // its last request timed out
+	NodeDown                           // a dial or login failed, or it closed the connection
+	NodeRestarted                      // it has not been up for Options.RestartGuard, and does not vote yet
+)
+
+func (s NodeState) String() string {
+	switch s {
+	case NodeUp:
+		return "up"
+	case NodeFaulty:
+		return "faulty"
+	case NodeSuspect:
+		return "suspect"
+	case NodeDown:
+		return "down"
+	case NodeRestarted:
+		return "restarted"
+	default:
+		return "unknown"
+	}
+}
+
+// NodeHealth describes a node, based on the client's commands and attempts to connect. An unused
+// node is up, because the client sends no health checks to a node without a known fault. For a
+// readiness check, use [Client.Ping].
+//
+// While the client makes calls, waits or holds a lock, it checks a failed node again every 10 to 20 s.
+// An idle client sends nothing, so its states may be outdated.
+type NodeHealth struct {
+	Node      string // the address, without a password
+	State     NodeState
+	Since     time.Time     // when State began; zero if the node has always been up
+	Connected bool          // a command can be sent without dialing
+	Err       error         // the latest error, which remains after recovery
+	ErrAt     time.Time     // when Err occurred
+	Latency   time.Duration // the round-trip time of the latest reply, or 0
+	VotesAt   time.Time     // when a restarted node votes again, or zero; see Options.RestartGuard
+}
+
+func (h NodeHealth) String() string {
+	s := h.Node + ": " + h.State.String()
+	switch {
+	case h.State == NodeRestarted:
+		s += ": votes again at " + h.VotesAt.Format(time.RFC3339)
+	case h.Err != nil && h.State != NodeUp:
+		s += ": " + quote.IfNeeded(h.Err.Error(), quote.MaxError)
+	}
+	return s
+}
+
+// Health returns the state of each node, in the configured order. It sends nothing.
+func (c *Client) Health() []NodeHealth {
+	if !c.valid() {
+		return nil
+	}
+	all := make([]NodeHealth, len(c.nodes.Members))
+	for i, m := range c.nodes.Members {
+		all[i] = nodeHealth(m.Status())
+	}
+	return all
+}
+
+func nodeHealth(s nodeset.Status) NodeHealth {
+	return NodeHealth{
+		Node: s.Node, State: NodeState(s.State), Since: s.Since, Connected: s.Connected,
+		Err: s.Err, ErrAt: s.ErrAt, Latency: s.Latency, VotesAt: s.VotesAt,
+	}
+}
+
+// pingPrefix and a random token form the name of the key that Ping sets.
+const pingPrefix = "redlock:ping:"
+
+// Ping reports whether a quorum of nodes can vote now. Use it as a readiness check.
+//
+// Ping connects if necessary, and asks the nodes to vote on a key of its own, which expires
+// after about a second. It returns as soon as a quorum has agreed. A node that is read-only,
+// out of memory or within Options.RestartGuard does not count. The replies update
+// [Client.Health], but [Trace] reports no acquisition. Ping succeeds with a bare quorum, although
+// Options.LossGuard then delays every acquisition.
+//
+// On a Cluster, each call tests one random shard.
+//
+// If too many nodes hang, Ping waits up to Options.ConnectTimeout for connections. Give ctx a
+// deadline to get an answer sooner.
+//
+// The error wraps [ErrNoQuorum], [ErrClosed], or the error and cause of ctx.
+func (c *Client) Ping(ctx context.Context) error {
+	if !c.valid() {
+		return errInvalidClient
+	}
+	err := c.repeat(ctx, "", c.timeout, func() error { return c.ping(ctx) })
+	if failure := new(QuorumError); errors.As(err, &failure) {
+		failure.Op = "ping"
+	}
+	return err
+}
+
+func (c *Client) ping(ctx context.Context) error {
+	connectWait, err := c.connectFor(ctx, node.OpAcquire, "")
+	if err != nil {
+		return err
+	}
+	votes := lockkey.New(c.pingSpec(ctx)).Set(ctx)
+	switch {
+	case votes.Err != nil:
+		return c.interruptedError(ctx, node.OpAcquire, "", votes.Err)
+	case !votes.Won:
+		return c.noQuorumError(node.OpAcquire, "", votes.Replies(), connectWait)
+	default:
+		return nil
+	}
+}
+
+// pingSpec describes a new key for Ping, or for the recheck of a failed node.
+func (c *Client) pingSpec(ctx context.Context) *lockkey.Spec {
+	// The key must outlast the rounds that fencing and the restart guard can add. It needs no
+	// rollback, because no other call uses its name.
+	ttl := time.Second + 4*c.opts.NodeTimeout.Truncate(time.Millisecond)
+	untraced := lockkey.Hooks{Passed: c.keys.Hooks.Passed, Occupied: c.keys.Hooks.Occupied}
+	return &lockkey.Spec{
+		Env:     &lockkey.Env{Nodes: c.nodes, Counters: c.keys.Counters, Hooks: untraced},
+		Context: ctx, Key: c.opts.key(pingPrefix + token.New("").Token()), Owner: c.opts.Owner,
+		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.timeout.Reply,
+	}
+}
+
+// scheduleRecheckLocked starts the timer that rechecks failed nodes while the client holds a lock.
+// Calls recheck them with their own requests, but a holder may send nothing for a long time.
+func (c *Client) scheduleRecheckLocked() {
+	if c.recheckTimer == nil {
+		c.recheckTimer = time.AfterFunc(nodeset.RecheckAfter, c.onRecheckTimer)
+	}
+}
+
+func (c *Client) onRecheckTimer() {
+	c.mu.Lock()
+	c.recheckTimer = nil
+	holdsLocks := len(c.locks) > 0
+	if holdsLocks {
+		c.scheduleRecheckLocked()
+	}
+	c.mu.Unlock()
+
+	if holdsLocks {
+		c.keys.Recheck()
+	}
+}
