@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -152,4 +153,30 @@ func TestANodeThatCannotQueueIsAskedOnceAMinute(t *testing.T) {
 		assert.Positive(t, asked.Load())
 		assert.LessOrEqual(t, asked.Load(), int64(10*len(c.nodes)))
 	})
+}
+
+func TestOneTransientErrorDoesNotKeepAWaiterOutOfTheQueue(t *testing.T) {
+	for _, tc := range []struct{ command, reply string }{
+		{command: "subscribe", reply: "BUSY Redis is busy running a script"},
+		{command: "evalsha", reply: "READONLY You can't write against a read only replica"},
+		{command: "evalsha", reply: "NOREPLICAS Not enough good replicas to write"},
+	} {
+		withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
+			load := newLockLoad(t, 20*time.Second)
+			defer load.running.Wait()
+			load.startWorkers(newNetwork(t, servers, ms, 0).client)
+
+			var rejected atomic.Bool
+			network := newNetwork(t, servers, ms, 0)
+			network.setFault(func(p packet) fate {
+				if p.toServer && p.contains("redlock:wake:") && p.contains(tc.command) && !rejected.Swap(true) {
+					return fate{reply: tc.reply}
+				}
+				return fate{}
+			})
+
+			assert.NoError(t, load.hold(t.Context(), network.client(t, nil), ms, redlock.WaitAtMost(5*time.Second)), tc.reply)
+			assert.True(t, rejected.Load(), tc.reply)
+		})
+	}
 }

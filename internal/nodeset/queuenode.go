@@ -2,6 +2,7 @@ package nodeset
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,8 +14,8 @@ import (
 
 // How long a node is not used for queueing after it failed to queue a request.
 const (
-	noQueueAfterError   = time.Minute // the node probably lacks a command or a permission
-	noQueueAfterFailure = time.Second
+	noQueueIfUnsupported = time.Minute // the node lacks a command or a permission
+	noQueueAfterFailure  = time.Second
 )
 
 // QueueNode returns the index of the node on which to wait for key, or false if no node can
@@ -45,11 +46,11 @@ func (m *Member) CanQueue(key string) bool {
 	return m.Responsive() && (until == 0 || int64(m.set.Now()) >= until)
 }
 
-// AvoidQueueing makes CanQueue return false for a while. vote is the node's last answer.
-func (m *Member) AvoidQueueing(key string, vote node.Vote) {
+// AvoidQueueing makes CanQueue return false for a while. err is the node's error, or nil.
+func (m *Member) AvoidQueueing(key string, err error) {
 	d := noQueueAfterFailure
-	if vote == node.VoteError {
-		d = noQueueAfterError
+	if errors.Is(err, node.ErrUnsupported) || errors.Is(err, node.ErrConfig) {
+		d = noQueueIfUnsupported
 	}
 	if m.Responsive() { // otherwise it is avoided until it recovers
 		m.noQueue(key).Store(int64(m.set.Now() + d))

@@ -1,6 +1,7 @@
 package nodeset
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func TestTheQueueNodeRankingIsFixed(t *testing.T) {
 			got, ok := s.QueueNode(key, 0)
 			assert.True(t, ok)
 			assert.Equal(t, want, got, "key %q", key)
-			s.Members[want].AvoidQueueing(key, node.VoteError)
+			s.Members[want].AvoidQueueing(key, node.ErrUnsupported)
 		}
 		_, ok := s.QueueNode(key, 0)
 		assert.False(t, ok)
@@ -35,12 +36,17 @@ func TestTheQueueNodeRankingIsFixed(t *testing.T) {
 }
 
 func TestAFailedQueueNodeIsAvoidedForAWhile(t *testing.T) {
-	for vote, d := range map[node.Vote]time.Duration{node.VoteError: time.Minute, node.VoteQueued: time.Second} {
+	for err, d := range map[error]time.Duration{
+		node.ErrUnsupported:    time.Minute,
+		node.ErrConfig:         time.Minute,
+		errors.New("READONLY"): time.Second,
+		nil:                    time.Second,
+	} {
 		s, c := newSet(t, "a")
-		s.Members[0].AvoidQueueing("job", vote)
+		s.Members[0].AvoidQueueing("job", err)
 		c.now = d - 1
-		assert.False(t, s.Members[0].CanQueue("job"), vote)
+		assert.False(t, s.Members[0].CanQueue("job"), err)
 		c.now = d
-		assert.True(t, s.Members[0].CanQueue("job"), vote)
+		assert.True(t, s.Members[0].CanQueue("job"), err)
 	}
 }

@@ -42,7 +42,7 @@ func TestALoginProblemLastsUntilItEndsOnEveryShard(t *testing.T) {
 
 func TestAFailureToQueueConcernsOnlyItsSlot(t *testing.T) {
 	s, _ := newShardedSet(t)
-	s.Members[0].AvoidQueueing("a", node.VoteNotSent)
+	s.Members[0].AvoidQueueing("a", node.ErrTimeout)
 	assert.False(t, s.Members[0].CanQueue("a"))
 	assert.True(t, s.Members[0].CanQueue("b"))
 }
@@ -103,4 +103,24 @@ func TestAShardsOutageConcernsOnlyItsKeys(t *testing.T) {
 
 	assert.Equal(t, Partial{{Node: "cluster", Vote: timeout.Vote, Err: timeout.Err}}, s.Outage(node.OpAcquire, "a"))
 	assert.Nil(t, s.Outage(node.OpAcquire, "b"))
+}
+
+func TestARecheckGoesToTheFailedShardUnlessThatShardHasNoKeys(t *testing.T) {
+	for name, keys := range map[string][]string{"it has keys": {"b", "b", "a"}, "it has none": {"b"}} {
+		s, _ := newShardedSet(t)
+		m := s.Members[0]
+		timeout := node.Answer{Vote: node.VoteUnknown, Err: &cluster.ShardError{Addr: "a", Err: node.ErrTimeout}}
+		m.Observe(&node.Request{Command: &node.Command{Op: node.OpAcquire, Key: "a"}}, Observation{Answer: timeout})
+
+		tries := 0
+		r, due := m.shards.nextRecheck(time.Now().Add(RecheckAfter), func() string {
+			tries++
+			return keys[tries%len(keys)]
+		})
+		assert.True(t, due, name)
+		assert.Equal(t, keys[len(keys)-1], r.Key, name)
+
+		m.Observe(&node.Request{Command: &node.Command{Op: r.Op, Key: r.Key}}, Observation{Answer: node.Answer{Vote: node.VoteAbsent}})
+		assert.Equal(t, Up, m.Status().State, name)
+	}
 }

@@ -46,7 +46,7 @@ func (t *turns) listen() {
 }
 
 // subscribe opens a connection and subscribes it to t.channel. The error wraps node.ErrUnsupported
-// if the server refuses the subscription.
+// if the server refuses the subscription for a lasting reason.
 func (t *turns) subscribe() (*socket, error) {
 	opt := t.sender.lockOptions()
 	opt.Protocol = 2 // RESP3 would deliver messages as pushes, which socket discards
@@ -71,6 +71,9 @@ func (t *turns) subscribe() (*socket, error) {
 	}
 	if c != nil {
 		c.cancel()
+	}
+	if hasReply(refused, transientReplies) || redis.HasErrorPrefix(refused, "BUSY") {
+		return nil, refused
 	}
 	return nil, fmt.Errorf("%w: %w", node.ErrUnsupported, refused)
 }
