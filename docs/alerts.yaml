@@ -134,9 +134,10 @@ groups:
 
       - alert: RedlockCallersWait
         # With the lock label, this rule is evaluated per lock. Without the label, acquiring any lock
-        # on the same instance suppresses the alert.
+        # on the same instance suppresses the alert. A standby in Lead waits by design, so give
+        # elections the lock label "election", as the runbook shows.
         expr: |
-          redlock_waiting > 0
+          redlock_waiting{lock!="election"} > 0
           unless on (job, instance, lock)
           sum by (job, instance, lock) (increase(redlock_acquisitions_total{result="ok"}[2m])) > 0
           unless on (job, instance)

@@ -126,24 +126,38 @@ func (f *fleet) work(ctx context.Context, client *redlock.Client) {
 	}
 }
 
-func TestEachFaultFiresOnlyItsOwnAlert(t *testing.T) {
-	promtool, err := exec.LookPath("promtool")
+// readRules returns the text of the alert rules. It skips the test if promtool is missing.
+func readRules(t *testing.T) string {
+	_, err := exec.LookPath("promtool")
 	if err != nil && !strings.Contains(os.Getenv("REDLOCK_REQUIRE"), "promtool") {
 		t.Skip("needs promtool, of Debian's package prometheus")
 	}
 	require.NoError(t, err)
+	text, err := os.ReadFile(alertsFile)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// checkRules runs promtool on the series, with the tests that expect has written.
+func checkRules(t *testing.T, series []string, tests string) {
 	rules, err := filepath.Abs(alertsFile)
 	require.NoError(t, err)
-	text, err := os.ReadFile(rules)
-	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "test.yaml")
+	text := fmt.Sprintf("rule_files: [%q]\nevaluation_interval: 30s\ntests:\n- interval: 30s\n  input_series:\n%s  promql_expr_test:\n%s", rules, strings.Join(series, ""), tests)
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+
+	out, err := exec.Command("promtool", "test", "rules", file).CombinedOutput()
+	assert.NoError(t, err, string(out))
+}
+
+func TestEachFaultFiresOnlyItsOwnAlert(t *testing.T) {
+	rules := readRules(t)
 	for i, failure := range failures {
 		t.Run(failure.name, func(t *testing.T) {
 			t.Parallel()
 			var series []string
-			synctest.Test(t, func(t *testing.T) { series = simulate(t, i, string(text)) })
-			file := filepath.Join(t.TempDir(), "test.yaml")
+			synctest.Test(t, func(t *testing.T) { series = simulate(t, i, rules) })
 			var b strings.Builder
-			fmt.Fprintf(&b, "rule_files: [%q]\nevaluation_interval: 30s\ntests:\n- interval: 30s\n  input_series:\n%s  promql_expr_test:\n", rules, strings.Join(series, ""))
 			firing := `group by (alertname) (ALERTS{alertstate="firing"})`
 			expect(&b, firing, began-scrapes, "")
 			if failure.alert != "" {
@@ -151,9 +165,7 @@ func TestEachFaultFiresOnlyItsOwnAlert(t *testing.T) {
 			}
 			expect(&b, firing, hour, "")
 			expect(&b, `group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))`, hour, failure.alert)
-			require.NoError(t, os.WriteFile(file, []byte(b.String()), 0o644))
-			out, err := exec.Command(promtool, "test", "rules", file).CombinedOutput()
-			assert.NoError(t, err, string(out))
+			checkRules(t, series, b.String())
 		})
 	}
 }
