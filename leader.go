@@ -66,16 +66,19 @@ func campaign(o *Options) { o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = 0, 
 // be outdated by the time Leader returns, so a leader must rely on its own context instead.
 //
 // Leader works for any lock. It ignores Options.MinHold markers and the keys of other libraries,
-// which [Client.Look] shows.
+// which [Client.Look] shows. It waits for a node that is known to hang only if the other nodes
+// cannot decide.
 //
 // The errors are those of [Client.Look]. The error also wraps [ErrNoQuorum] if the nodes that
 // failed could complete a quorum for some owner.
 func (c *Client) Leader(ctx context.Context, name string) (string, error) {
-	result, err := c.Look(ctx, name)
-	if err != nil {
+	if err := c.checkName(name); err != nil {
 		return "", err
 	}
-	return leaderOf(result)
+
+	name = strings.Clone(name) // the requests and the error outlive the call
+	state := c.readLeader(ctx, name, c.timeout, nil)
+	return state.owner, state.err
 }
 
 // leaderOf returns the result of [Client.Leader] for the given state of the nodes.
@@ -160,11 +163,14 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 	}
 }
 
-// readLeader returns the state that replies show. If replies is nil, it first reads all nodes.
+// readLeader returns the state that replies show. If replies is nil, it first reads the nodes.
 func (c *Client) readLeader(ctx context.Context, name string, timeout lease.Timeout, replies nodeset.Complete) leaderState {
 	s := leaderState{replies: replies}
 	if replies == nil {
-		s.replies, s.err = c.readAll(ctx, name, timeout)
+		s.replies, s.err = c.read(ctx, name, timeout, func(replies nodeset.Complete) bool {
+			_, err := leaderOf(c.lookResult(name, replies))
+			return err == nil
+		})
 	}
 	if s.err == nil {
 		s.owner, s.err = leaderOf(c.lookResult(name, s.replies))

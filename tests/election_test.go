@@ -213,3 +213,29 @@ func TestAMarkerDoesNotHideAPossibleLeader(t *testing.T) {
 		requireClass(t, redlock.ErrNoQuorum, err)
 	})
 }
+
+func TestLeaderWaitsForASuspectOnlyIfTheOtherNodesCannotDecide(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		expect := func(want string, wait time.Duration) {
+			t.Helper()
+			began := time.Now()
+			leader, err := c.client.Leader(t.Context(), lockName)
+			require.NoError(t, err)
+			assert.Equal(t, want, leader)
+			assert.Equal(t, wait, time.Since(began))
+			synctest.Wait()
+		}
+
+		c.nodes[0].Hang()
+		expect("", nodeTimeout)
+		expect("", 0)
+		occupy("first", time.Hour, c.nodes...)
+		expect("first", 0)
+
+		c.nodes[1].Forget()
+		_, err := c.client.Leader(t.Context(), lockName)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		c.nodes[0].Up()
+		expect("first", 0)
+	})
+}
