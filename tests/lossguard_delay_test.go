@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -296,4 +297,20 @@ func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
 	commands, longest := measure(time.Minute)
 	assert.Less(t, commands, 1.15*plain)
 	assert.Less(t, longest, 2*time.Second)
+}
+
+func TestAClientWithABrokenLinkDoesNotStarveAHealthyClient(t *testing.T) {
+	for unreachable := range 3 {
+		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+			opts := &redlock.Options{LossGuard: 10 * time.Second}
+			broken := newNetwork(t, servers, ms, 0.2)
+			broken.setFault(func(p packet) fate { return fate{cut: p.server == unreachable} })
+
+			load := newLockLoad(t, time.Minute)
+			load.startService(broken.client(t, opts), handler(2))
+			healthy := load.startService(newNetwork(t, servers, ms, 0.2).client(t, opts), handler(2))
+			load.running.Wait()
+			assert.Greater(t, healthy.share(), 0.8, "without node %d", unreachable)
+		})
+	}
 }
