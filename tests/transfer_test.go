@@ -197,3 +197,25 @@ func TestALockMovesBetweenRedisClients(t *testing.T) {
 		}
 	})
 }
+
+func TestReleaseTicketKeepsTryingIfItsContextEndsWhileItConnectsInAnOutage(t *testing.T) {
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		holder := newNetwork(t, servers, ms, 0).client(t, nil)
+		ticket := detach(t, mustAcquire(t, holder, time.Hour))
+
+		network := newNetwork(t, servers, ms, 0)
+		client := network.client(t, nil)
+		time.Sleep(time.Minute) // the client must check its idle connections
+		network.setFault(func(packet) fate { return fate{copies: -1} })
+
+		ctx, cancel := context.WithTimeout(t.Context(), 1100*ms)
+		defer cancel()
+		err := client.ReleaseTicket(ctx, ticket)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+
+		network.setFault(func(packet) fate { return fate{} })
+		time.Sleep(10 * time.Second)
+		mustAcquire(t, holder, time.Hour)
+	})
+}
