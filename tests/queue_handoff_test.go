@@ -354,3 +354,19 @@ func TestAWaiterDoesNotNameItsOwnReleasedKeyAsTheHolder(t *testing.T) {
 		all.Wait()
 	})
 }
+
+func TestAHandoffIsNoLossIfItsReplyOvertakesThatOfTheAcquisition(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		c.nodes[0].Slow(20 * ms)
+		lock, err := c.client.Acquire(t.Context(), lockName, time.Minute)
+		require.NoError(t, err)
+		var next sync.WaitGroup
+		next.Go(func() { assert.NoError(t, c.client.Do(t.Context(), lockName, time.Minute, nothing)) })
+		time.Sleep(15 * ms)
+
+		c.nodes[0].Slow(0)
+		c.nodes[1].Forget() // the release now needs the first node
+		assert.NoError(t, lock.Release(t.Context()))
+		next.Wait()
+	})
+}
