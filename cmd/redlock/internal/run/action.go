@@ -62,6 +62,7 @@ func (s *settings) action(ctx context.Context, c *cli.Command) error {
 func (v *invocation) report(err error) {
 	o := &v.outcome
 	o.conclude(err)
+	v.logFailure()
 	if o.Interrupted != "" && o.ChildExit != nil && *o.ChildExit == 0 {
 		text := "the job was interrupted but exited 0, which counts as success; see -fail-interrupted"
 		if err != nil {
@@ -81,5 +82,21 @@ func (v *invocation) report(err error) {
 		if err := textfile.Update(v.metrics, func(old string) (string, error) { return o.metrics(old), nil }); err != nil {
 			v.log.Warn("cannot update -metrics-file", "file", v.metrics, "err", err)
 		}
+	}
+}
+
+// logFailure logs how the job of a period has failed, because the nodes store no cause and cron
+// discards the exit status. Without a period, the command is as silent as flock.
+func (v *invocation) logFailure() {
+	o := &v.outcome
+	if o.Period == "" {
+		return
+	}
+
+	switch {
+	case o.ChildSignal != "":
+		v.log.Warn("the job failed", "lock", v.name, "period", o.Period, "signal", o.ChildSignal)
+	case o.ChildExit != nil && *o.ChildExit != 0:
+		v.log.Warn("the job failed", "lock", v.name, "period", o.Period, "status", *o.ChildExit)
 	}
 }

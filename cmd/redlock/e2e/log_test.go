@@ -1,0 +1,31 @@
+package e2e_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnceLogsWhyAPeriodHasFailed(t *testing.T) {
+	masters := start(t)
+	day := time.Now().UTC().AddDate(0, 0, -2).Format(time.DateOnly)
+	for _, test := range []struct {
+		script string
+		status int
+		log    string
+	}{
+		{script: "exit 3", status: 3, log: "the job failed.* period=" + day + " status=3\n$"},
+		{script: "kill -KILL $$", status: 137, log: "the job failed.* period=" + day + " signal=killed\n$"},
+		{script: "true", status: 0, log: "^$"},
+	} {
+		once := masters.command(t, "once", "-period", "day", "-for", day, "-wait", "1m", "settle", "sh", "-c", test.script)
+		require.Equal(t, test.status, once.run())
+		assert.Regexp(t, test.log, once.errors())
+
+		run := masters.command(t, "run", "-wait", "1m", "lock", "sh", "-c", test.script)
+		require.Equal(t, test.status, run.run())
+		assert.Empty(t, run.errors(), "run is as silent as flock")
+	}
+}
