@@ -248,7 +248,7 @@ func TestJSONListsTheNodesInAnOutage(t *testing.T) {
 		Nodes []fleettest.NodeStatus
 	}
 	require.NoError(t, json.Unmarshal([]byte(said.Stdout), &report))
-	assert.Equal(t, []fleettest.JobStatus{}, report.Jobs)
+	assert.Nil(t, report.Jobs)
 	require.Len(t, report.Nodes, 3)
 	assert.Equal(t, []bool{false, false, true}, []bool{report.Nodes[0].Up, report.Nodes[1].Up, report.Nodes[2].Up})
 	assert.NotContains(t, said.Stderr, "no job has a record")

@@ -20,7 +20,7 @@ import (
 // A report is the result of "redlock status", in the format of -json.
 type report struct {
 	V     int          `json:"v"`
-	Jobs  []jobReport  `json:"jobs"`
+	Jobs  []jobReport  `json:"jobs"` // null if unknown
 	Nodes []nodeReport `json:"nodes"`
 }
 
@@ -48,7 +48,7 @@ type jobReport struct {
 	Health   health         `json:"health"`
 	Problem  string         `json:"problem,omitempty"`
 	Schedule string         `json:"schedule,omitempty"` // formatted as flags of "redlock once"
-	Periods  []periodReport `json:"periods"`
+	Periods  []periodReport `json:"periods"`            // null if unknown
 
 	// If the job is failing and its lock is held, these fields have the owner and the period that it runs.
 	Holder       string `json:"holder,omitempty"`
