@@ -29,3 +29,19 @@ func TestOnceLogsWhyAPeriodHasFailed(t *testing.T) {
 		assert.Empty(t, run.errors(), "run is as silent as flock")
 	}
 }
+
+func TestOnlyABackfillWarnsThatItsPeriodIsSkipped(t *testing.T) {
+	masters := start(t)
+	now := time.Now().UTC()
+	today := now.Format(time.DateOnly)
+	offset := time.Duration(now.Hour()-12) * time.Hour // keeps the test in the middle of a period
+	logOf := func(command string, args ...string) string {
+		c := masters.command(t, append([]string{command, "-period", "day", "-offset", offset.String()}, args...)...)
+		require.Zero(t, c.run())
+		return c.errors()
+	}
+	logOf("skip", "-for", today, "-reason", "bad run", "settle")
+
+	assert.Empty(t, logOf("once", "settle", "false"))
+	assert.Regexp(t, "does not run.*bad run.*unlock 'settle#done:"+today, logOf("once", "-for", today, "settle", "false"))
+}
