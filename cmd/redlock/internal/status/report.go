@@ -54,9 +54,10 @@ type jobReport struct {
 	Holder       string `json:"holder,omitempty"`
 	HolderPeriod string `json:"holder_period,omitempty"`
 
-	decisive periodReport // the period on which Health is based
-	denied   bool         // Health is unknown because the nodes reject the credentials or the reads
-	warnings []string     // the problems of the command line
+	decisive  periodReport // the period on which Health is based
+	denied    bool         // Health is unknown because the nodes reject the credentials or the reads
+	warnings  []string     // the problems of the command line
+	sinceNote string       // when the job becomes due, for its first row in the table
 }
 
 // A periodReport is a [history.Entry] with its times in the job's zone.
@@ -79,9 +80,13 @@ func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 		Name: j.Name, Health: v.health, Problem: v.problem, Schedule: calendar.String(j.Calendar),
 		Periods: []periodReport{}, decisive: newPeriodReport(v.entry, zone),
 	}
-	if v.entry.State == "" && v.health == healthy {
-		r.decisive.addNote("first due " + stamp(j.Calendar.FirstDue().Start, zone))
+	switch {
+	case j.isPaused(entries):
+		r.sinceNote = "paused by -since until " + stamp(j.Calendar.FirstDue().Start, zone)
+	case v.entry.State == "" && v.health == healthy:
+		r.sinceNote = "first due " + stamp(j.Calendar.FirstDue().Start, zone)
 	}
+
 	for _, e := range entries {
 		r.Periods = append(r.Periods, newPeriodReport(e, zone))
 		if e.State == history.Skipped && e.Period.End.After(time.Now()) && e != v.entry {
@@ -137,7 +142,10 @@ func (r report) printTable(out io.Writer, allPeriods bool) error {
 		if !allPeriods || len(j.Periods) == 0 {
 			j.Periods = []periodReport{j.decisive}
 		}
-		for _, p := range j.Periods {
+		for i, p := range j.Periods {
+			if i == 0 && j.sinceNote != "" {
+				p.addNote(j.sinceNote)
+			}
 			cells := []string{display.Text(name), health}
 			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // hide 0, which can also mean "not stored"
 			for _, text := range []string{p.ID, string(p.State), attempts, p.Owner, p.Started, p.note} {
