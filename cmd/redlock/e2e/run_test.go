@@ -29,7 +29,7 @@ func TestExitStatusIsThatOfTheJob(t *testing.T) {
 	assert.Equal(t, 127, masters.command(t, "run", "lock", "no-such-job").run())
 	assert.Equal(t, 126, masters.command(t, "run", "lock", "/etc/passwd").run())
 	broken := filepath.Join(t.TempDir(), "broken")
-	require.NoError(t, os.WriteFile(broken, []byte("no program"), 0o700))
+	require.NoError(t, os.WriteFile(broken, []byte("no\x00program"), 0o700))
 	assert.Equal(t, 126, masters.command(t, "run", "lock", broken).run())
 	masters.assertReleased(t)
 }

@@ -8,7 +8,8 @@ nothing unless standard error is a terminal, so cron sends no mail.
    redlock run nightly /opt/settle --all
 
 Flags go before NAME. Everything after NAME is the job, which runs without a
-shell and inherits the caller's files and terminal.
+shell and inherits the caller's files and terminal. An executable text file
+without a #! line runs under /bin/sh.
 
 The lock is extended until the job exits. If extensions keep failing, the job
 and its child processes get SIGTERM, and SIGKILL after -grace, before the

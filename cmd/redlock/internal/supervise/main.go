@@ -102,19 +102,29 @@ type run struct {
 	result      Result
 }
 
-func (r *run) start() (err error) {
-	if Now() >= r.Until-r.Grace {
-		return ErrLate
+func (r *run) start() error {
+	err := r.fork(r.Path, r.Args)
+	if errors.Is(err, syscall.ENOEXEC) && isShellScript(r.Path) {
+		err = r.fork(shell, append([]string{shell, "--", r.Path}, r.Args[1:]...))
 	}
-	r.pid, err = syscall.ForkExec(r.Path, r.Args, &syscall.ProcAttr{
-		Env:   r.Env,
-		Files: []uintptr{0, 1, 2},
-		Sys:   attributes(r.Group),
-	})
+
 	// Ignore SIGTTOU, so that writing to the terminal cannot suspend the guard. This and the
 	// priority change come after the fork, because the command must inherit neither.
 	signal.Ignore(syscall.SIGTTOU)
 	raisePriority()
+	return err
+}
+
+// fork starts the command's main process, unless its deadline is too close.
+func (r *run) fork(path string, args []string) (err error) {
+	if Now() >= r.Until-r.Grace {
+		return ErrLate
+	}
+	r.pid, err = syscall.ForkExec(path, args, &syscall.ProcAttr{
+		Env:   r.Env,
+		Files: []uintptr{0, 1, 2},
+		Sys:   attributes(r.Group),
+	})
 	return err
 }
 
