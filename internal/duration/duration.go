@@ -1,4 +1,4 @@
-// Package duration parses durations as people type them, for the commands redlock, chaos and bench.
+// Package duration parses and formats durations as people type them.
 package duration
 
 import (
@@ -96,6 +96,18 @@ func parseTerm(number, unitName string) (time.Duration, error) {
 func isNumber(text string) bool {
 	_, err := strconv.ParseUint(strings.Replace(text, ".", "", 1), 10, 64)
 	return err == nil
+}
+
+// Format returns d as people type it, such as "2h" instead of "2h0m0s". It does not round.
+func Format(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
 }
 
 // Flag returns a value for [flag.FlagSet.Var] that parses into d. The default is d's current value.

@@ -43,7 +43,7 @@ func TestUsageErrorsSayWhatToType(t *testing.T) {
 		"run -loss-guard 29s j true":           "-ttl 30s is longer than -loss-guard 29s",
 		"run -restart-guard 30 j true":         "write 30s",
 		"run -restart-guard 600w j true":       "is too long",
-		"doctor -ttl 2m -restart-guard 1m":     "-ttl 2m0s is longer than -restart-guard 1m0s",
+		"doctor -ttl 2m -restart-guard 1m":     "-ttl 2m is longer than -restart-guard 1m:",
 		"once j true":                          "needs -period",
 		"once -keep 0s j true":                 "want at least -ttl",
 		"once -keep 1s j true":                 "want at least -ttl",

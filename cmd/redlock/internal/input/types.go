@@ -78,7 +78,7 @@ func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 // Duration returns a flag for a duration that is not negative. See [duration.Parse].
 func Duration(to *time.Duration, s Spec) *Flag {
 	if s.Default == "" && *to != 0 {
-		s.Default = to.String()
+		s.Default = duration.Format(*to)
 	}
 	return Var(to, duration.Parse, s)
 }

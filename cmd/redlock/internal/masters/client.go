@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
@@ -23,7 +24,7 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	}
 	timeout := s.Timeout().Node
 	if timeout < time.Millisecond || timeout > s.ConnectTimeout() {
-		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", timeout, s.ConnectTimeout())
+		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", duration.Format(timeout), duration.Format(s.ConnectTimeout()))
 	}
 	settings := redisnode.Settings{
 		NodeTimeout: timeout, ConnectTimeout: s.ConnectTimeout(), TCPKeepAlive: redisnode.DefaultKeepAlive,

@@ -35,7 +35,7 @@ func parseGuard(text string) (time.Duration, error) {
 	}
 	d, err := duration.Parse(text)
 	if d > redlock.MaxTTL {
-		return 0, fmt.Errorf("is too long: want at most %v", redlock.MaxTTL)
+		return 0, fmt.Errorf("is too long: want at most %v", duration.Format(redlock.MaxTTL))
 	}
 	return d, err
 }
@@ -54,5 +54,5 @@ func (s *Settings) CheckTTL(ttl time.Duration) error {
 	if guard == 0 || ttl <= guard {
 		return nil
 	}
-	return exit.Errorf(exit.Usage, "-ttl %v is longer than %s %v: lower -ttl, or raise %[2]s on every client", ttl, flag, guard)
+	return exit.Errorf(exit.Usage, "-ttl %v is longer than %s %v: lower -ttl, or raise %[2]s on every client", duration.Format(ttl), flag, duration.Format(guard))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/quorum"
 )
@@ -141,7 +142,7 @@ func (s *settings) checkTTL() error {
 	terms := User{}.Workload(s.ttl, 0).Terms()
 	switch {
 	case s.ttl > redlock.MaxTTL:
-		return exit.Errorf(exit.Usage, "-ttl %s is too long: use at most %s", short(s.ttl), short(redlock.MaxTTL))
+		return exit.Errorf(exit.Usage, "-ttl %s is too long: use at most %s", duration.Format(s.ttl), duration.Format(redlock.MaxTTL))
 	case terms.Window() < lease.MinWindow:
 		return exit.Errorf(exit.Usage, "-ttl %v is too short to keep a lock alive: use a value such as 30s, or omit -ttl", s.ttl)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -31,10 +32,10 @@ func (p *plan) addLossGuard(ttl time.Duration) {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("with 1 of 3 or 2 of 5 nodes down, the loss guard's delay of %v plus %s", p.LossDelay, problem))
 	}
 	if delay > s.period-s.job.most {
-		warn(fmt.Sprintf("a %s job exceeds -period %s, so runs that share a lock are late or missed", short(s.job.most), short(s.period)))
+		warn(fmt.Sprintf("a %s job exceeds -period %s, so runs that share a lock are late or missed", duration.Format(s.job.most), duration.Format(s.period)))
 	}
 	if delay > s.crashWait-ttl {
-		warn(fmt.Sprintf("the TTL of %s exceeds -crash-wait %s", short(ttl), short(s.crashWait)))
+		warn(fmt.Sprintf("the TTL of %s exceeds -crash-wait %s", duration.Format(ttl), duration.Format(s.crashWait)))
 	}
 }
 

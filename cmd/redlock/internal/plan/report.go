@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/lease"
 )
 
@@ -35,12 +36,12 @@ options := &redlock.Options{%sRestartGuard: %s%s}
 err = client.Do(ctx, "NAME", %s, work)
 `, timeoutOption, inGo(p.Guard), lossOption, inGo(p.Library.TTL))
 	if p.Run != nil {
-		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s%s -restart-guard %v%s NAME COMMAND\n", p.Run.TTL, short(s.grace), timeoutFlag, p.Guard, lossFlag)
+		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s%s -restart-guard %v%s NAME COMMAND\n", p.Run.TTL, duration.Format(s.grace), timeoutFlag, p.Guard, lossFlag)
 	}
 	if len(p.Warnings) > 0 {
 		fmt.Fprintf(t, "\nwarning: %s\n", strings.Join(p.Warnings, "\nwarning: "))
 	} else if s.ttl > 0 {
-		fmt.Fprintf(t, "\n-ttl %s meets -outage %s and -crash-wait %s\n", short(s.ttl), short(s.outage), short(s.crashWait))
+		fmt.Fprintf(t, "\n-ttl %s meets -outage %s and -crash-wait %s\n", duration.Format(s.ttl), duration.Format(s.outage), duration.Format(s.crashWait))
 	}
 	return t.Flush()
 }
@@ -72,10 +73,12 @@ func (p *plan) printTimings(t io.Writer) {
 		fmt.Fprintf(t, "%s\t%s\t%s\n", what, value(p.Library), run)
 	}
 	row("TTL (longest wait after a crash)", func(l *timing) string { return l.TTL.String() })
-	row("longest total outage survived", func(l *timing) string { return short(time.Duration(l.Survives).Truncate(100 * time.Millisecond)) })
-	row("extensions for a "+short(s.job.usual)+" job", func(l *timing) string { return strconv.Itoa(l.Extensions) })
+	row("longest total outage survived", func(l *timing) string {
+		return duration.Format(time.Duration(l.Survives).Truncate(100 * time.Millisecond))
+	})
+	row("extensions for a "+duration.Format(s.job.usual)+" job", func(l *timing) string { return strconv.Itoa(l.Extensions) })
 	if s.job.most > s.job.usual {
-		row("extensions for a "+short(s.job.most)+" job", func(l *timing) string { return strconv.Itoa(l.Longest) })
+		row("extensions for a "+duration.Format(s.job.most)+" job", func(l *timing) string { return strconv.Itoa(l.Longest) })
 	}
 	if p.Fixed > 0 {
 		fmt.Fprintf(t, "TTL without extensions\t%v", p.Fixed)
@@ -93,7 +96,7 @@ func (p *plan) printFleets(t io.Writer) {
 	for _, f := range p.Fleets {
 		fmt.Fprintf(t, "%d\t%.4g\n", f.Nodes, f.Down)
 	}
-	fmt.Fprintf(t, "\ncommands received/executed\tnodes\tper %s job\tper day\tper skip\tper 1m wait\n", short(p.settings.job.usual))
+	fmt.Fprintf(t, "\ncommands received/executed\tnodes\tper %s job\tper day\tper skip\tper 1m wait\n", duration.Format(p.settings.job.usual))
 	row := func(user string, nodes int, c *commands) {
 		fmt.Fprintf(t, "  %s\t%d", user, nodes) // indented, so that only the suggested command starts with "redlock"
 		for _, count := range []cost.Count{c.Job, c.Day, c.Skip, c.Wait} {
@@ -121,18 +124,6 @@ func rounded(d time.Duration) time.Duration {
 	return d.Round(unit)
 }
 
-// short formats d without trailing zero units, such as "1m" instead of "1m0s".
-func short(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
-
 // inGo returns a duration as a Go expression.
 func inGo(m millis) string {
 	if d := time.Duration(m); d%time.Second == 0 {
@@ -144,7 +135,7 @@ func inGo(m millis) string {
 // millis is a duration that is a number of milliseconds in JSON.
 type millis time.Duration
 
-func (m millis) String() string { return short(time.Duration(m)) }
+func (m millis) String() string { return duration.Format(time.Duration(m)) }
 
 // MarshalJSON implements json.Marshaler.
 func (m millis) MarshalJSON() ([]byte, error) {

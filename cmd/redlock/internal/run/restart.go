@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/nodeset"
 )
 
@@ -44,5 +45,5 @@ func (v *invocation) explainRestarts(err error) error {
 		}
 	}
 	return exit.Errorf(exit.NoQuorum, "cannot acquire %q: no quorum, because nodes restarted within -restart-guard %v: %s; %s, or use a -wait longer than the guard",
-		v.name, v.masters.RestartGuard, strings.Join(nodes, "; "), remedy)
+		v.name, duration.Format(v.masters.RestartGuard), strings.Join(nodes, "; "), remedy)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/jobs/period"
 )
 
@@ -179,7 +180,7 @@ func TestAMonitorWithAnotherScheduleNamesTheFlagsOfTheJob(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
 	d.Succeed(fleettest.Call{Job: "job"})
-	ownFlags := fmt.Sprintf("-period 24h0m0s -tz UTC -offset %v", d.Calendar.Offset)
+	ownFlags := fmt.Sprintf("-period day -tz UTC -offset %s", duration.Format(d.Calendar.Offset))
 
 	for _, other := range []string{
 		fmt.Sprintf("-period day -offset %v", d.Calendar.Offset+time.Hour),
@@ -199,7 +200,7 @@ func TestAMonitorWithAnotherLengthNamesTheFlagsOfTheJob(t *testing.T) {
 	d := fleettest.StartDaily(t)
 	everyOtherDay := period.Calendar{Length: 2 * period.Day, Zone: time.UTC}
 	d.Succeed(fleettest.Call{Job: "job", Calendar: everyOtherDay, For: d.Began.AddDate(0, 0, -5).Format(time.RFC3339)})
-	assert.Contains(t, d.Run(1, "status -q "+d.Schedule(), "job").Stderr, "pass -period 48h0m0s -tz UTC -offset 0s\n")
+	assert.Contains(t, d.Run(1, "status -q "+d.Schedule(), "job").Stderr, "pass -period 48h -tz UTC -offset 0s\n")
 }
 
 // Another offset changes the IDs of hours, so the monitor cannot find the job's schedule.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/jobs/history"
 	"github.com/quorumlock/redlock/internal/jobs/period"
 )
@@ -84,7 +85,7 @@ func (s situation) releasedVerdict() verdict {
 	case current.State == "":
 		return verdict{health: healthy}
 	case s.within > 0 && s.now.Sub(current.Period.Start) > s.within:
-		return verdict{unhealthy, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, s.within)}
+		return verdict{unhealthy, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, duration.Format(s.within))}
 	case previous.State == history.Unknown:
 		return periodVerdict(unknownHealth, previous)
 	case current.New:
