@@ -19,7 +19,7 @@ var badReply = node.Answer{Vote: node.VoteUnknown, Err: errBadReply}
 func answerOf(c *node.Command, reply resp.Value) node.Answer {
 	switch {
 	case reply.Kind == resp.Error:
-		return answerOfError(c, replyError(reply.Data))
+		return answerOfError(c, WithoutArguments(replyError(reply.Data)))
 	case !isScript(c):
 		return answerOfSet(reply)
 	case c.Op == node.OpQueue:

@@ -1,6 +1,7 @@
 package redisnode
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,6 +16,13 @@ import (
 	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
 )
+
+// sentinelMode is the field by which a Sentinel identifies itself in its reply to HELLO. RESP2 and
+// RESP3 encode it alike.
+const sentinelMode = "$4\r\nmode\r\n$8\r\nsentinel\r\n"
+
+// errSentinel is a reply, so that it is not mistaken for a network failure or a TLS mismatch.
+const errSentinel replyError = "the server is a Sentinel; a Sentinel group needs the Go API with redis.NewFailoverClient"
 
 // A greeting sends the first commands on a new connection.
 type greeting func(context.Context, *redis.Client) error
@@ -79,6 +87,8 @@ func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet gree
 	_ = client.Close()
 	_ = sock.SetReadDeadline(time.Time{})
 	switch {
+	case lent.isSentinel && (loggedIn || hasReply(err, []string{unknownCommand})): // a Sentinel lacks SELECT too
+		return errSentinel
 	case loggedIn && (err == nil || isReply(err) && !redis.HasErrorPrefix(err, "NOAUTH")):
 		// The connection is usable even if the user may not load scripts, or the
 		// server is still loading its data.
@@ -93,7 +103,7 @@ func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet gree
 }
 
 // WithoutArguments removes the arguments that Redis quotes in its reply to an unknown command.
-// If AUTH is disabled, they include the password.
+// They can include a lock's token, a script or, if AUTH is disabled, the password.
 func WithoutArguments(err error) error {
 	var reply redis.Error
 	if errors.As(err, &reply) {
@@ -113,6 +123,8 @@ type lentSocket struct {
 	started  bool
 	unread   []byte // the rest of the current reply
 	refusal  error  // the error reply to HELLO, which go-redis discards
+
+	isSentinel bool // according to the reply to HELLO
 }
 
 // dial returns the socket once. Dialing outside go-redis keeps it from logging
@@ -149,6 +161,9 @@ func (l *lentSocket) nextReply() error {
 	}
 	l.progress(replied)
 	l.unread = encoded
+	if isHello {
+		l.isSentinel = bytes.Contains(encoded, []byte(sentinelMode))
+	}
 	// Redis 5 has no HELLO, which is not a refusal.
 	if isHello && v.Kind == resp.Error && !redis.HasErrorPrefix(replyError(v.Data), "unknown command") {
 		l.refusal = replyError(v.Data)

@@ -36,8 +36,8 @@ var checks = []check{
 	{id: "count", see: "Changing the set of nodes", all: count, fix: "Use three or five nodes."},
 	{id: "role", assumption: "A2", see: "Settings of a node", wants: []string{"role", "connected_slaves"}, each: role,
 		fix: "Use only masters, and disable automatic failover."},
-	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, all: mode,
-		fix: "Use standalone servers, not Redis Cluster or Sentinel."},
+	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, all: mode, sentinels: true,
+		fix: "List standalone servers, or a Redis Cluster with ?cluster=true."},
 	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Upgrade the server."},
 	{id: "refused", writes: true, see: "Errors and alerts", each: refused, fix: "Look up the error under NODE ERRORS in redlock doctor -h."},
 	{id: "eviction", assumption: "A2", see: "Settings of a node", needs: []string{"maxmemory_policy"}, wants: []string{"maxmemory"}, each: eviction,
@@ -216,9 +216,12 @@ func version(_ *fleet, m *master) (level, text string) {
 }
 
 func mode(_ *fleet, known []*master) (found []finding) {
-	fixes := map[string]string{"cluster": "Add ?cluster=true to the address, and list the Cluster only once."}
+	fixes := map[string]string{
+		"cluster":  "Add ?cluster=true to the address, and list the Cluster only once.",
+		"sentinel": "List independent masters instead. A Sentinel group needs the Go API with redis.NewFailoverClient.",
+	}
 	for _, m := range known {
-		if mode := m.facts["redis_mode"]; mode != "standalone" && !isShard(m) {
+		if mode := m.facts["redis_mode"]; m.hasWrongMode() {
 			found = addNode(found, finding{Level: fail, Text: "the server runs in " + display.Text(mode) + " mode", Fix: fixes[mode]}, m.name)
 		}
 	}

@@ -43,6 +43,9 @@ var factLabels = map[string]string{
 func unchecked(f *fleet) []finding {
 	var found []finding
 	for _, m := range f.answering() {
+		if m.isSentinel() { // it lacks most facts, and the mode check reports it
+			continue
+		}
 		for _, x := range m.gapFindings(f.enabled()) {
 			found = addNode(found, x, m.name)
 		}

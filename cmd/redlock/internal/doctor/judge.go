@@ -36,6 +36,7 @@ type check struct {
 	needs          []string // facts without which the check cannot run
 	wants          []string // facts without which the check runs in part
 	writes         bool     // the check needs a command that changes the server
+	sentinels      bool     // the check also applies to a Sentinel, whose other findings would bury the cause
 	fix            string
 	repairs        bool              // the fix is to run "redlock repair"
 	only           func(*fleet) bool // reports whether the check applies; nil means always
@@ -85,6 +86,10 @@ func judge(f *fleet) []finding {
 
 func (c *check) judge(f *fleet) []finding {
 	known := slices.DeleteFunc(f.answering(), func(m *master) bool { return len(m.missing(c.needs)) > 0 })
+	if !c.sentinels {
+		known = slices.DeleteFunc(known, (*master).isSentinel)
+	}
+
 	if c.all != nil {
 		return c.all(f, known)
 	}

@@ -32,7 +32,7 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 	if f.youngNodes() > 0 {
 		fmt.Fprintf(&b, "; %d not voting yet", f.youngNodes())
 	}
-	impaired := f.count(func(m *master) bool { return m.down != "" || !m.votesAt.IsZero() })
+	impaired := f.count((*master).cannotVote)
 	if spare := f.size() - impaired - f.quorum(); spare >= 0 {
 		fmt.Fprintf(&b, "; further node failures tolerated: %d", spare)
 	}

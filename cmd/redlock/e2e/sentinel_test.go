@@ -1,0 +1,48 @@
+package e2e_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/sentinel"
+)
+
+func TestSentinelsThatAreListedAsNodesAreNamedAsTheCause(t *testing.T) {
+	group := sentinel.Start(t, process.Config{})
+	sentinels := fleet{group.Sentinel, group.StartSentinel(), group.StartSentinel()}
+	first := sentinels[:1].urls()
+	for command, status := range map[string]int{
+		"run lock true":                                 77,
+		"run -restart-guard 10m lock true":              77,
+		"run -nodes " + first + "/1 lock true":          77,
+		"run -nodes " + first + "?protocol=3 lock true": 77,
+		"once -period day lock true":                    77,
+		"inspect lock":                                  77,
+		"doctor -watch 50ms":                            78,
+		"doctor -watch 50ms -read-only":                 78,
+	} {
+		c := sentinels.command(t, strings.Fields(command)...)
+		assert.Equal(t, status, c.run(), command)
+
+		printed := c.output() + c.errors()
+		assert.Contains(t, printed, "Sentinel group needs the Go API", command)
+		assert.NotRegexp(t, "unknown command|tolerated", printed, command)
+	}
+}
+
+func TestNodesWithoutTheLockCommandsLeakNoArgumentsAndTolerateNoFailure(t *testing.T) {
+	disabled := []string{"--rename-command", "SET", "", "--rename-command", "EVAL", "", "--rename-command", "EVALSHA", ""}
+	masters := fleet(process.Nodes(t, 3, process.Config{Args: disabled}))
+
+	run := masters.command(t, "run", "-v", "lock", "true")
+	assert.Equal(t, 77, run.run())
+	assert.Contains(t, run.errors(), "unknown command")
+	assert.NotContains(t, run.errors(), "with args")
+
+	doctor := masters.command(t, "doctor", "-watch", "50ms")
+	assert.Equal(t, 78, doctor.run())
+	assert.NotContains(t, doctor.output(), "tolerated")
+}
