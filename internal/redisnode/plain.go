@@ -36,9 +36,11 @@ func NewPlainClient(opt *redis.Options, dialTimeout, commandTimeout time.Duratio
 func Explain(ctx context.Context, opt *redis.Options, timeout time.Duration, err error) error {
 	n := New(opt, Settings{NodeTimeout: timeout, ConnectTimeout: timeout})
 	defer n.Close()
+	err = WithoutArguments(err)
 	switch {
+	case hasReply(err, []string{unknownCommand}): // the handshake below recognizes a Sentinel
 	case isReply(err):
-		return n.sender.hint(WithoutArguments(err))
+		return n.sender.hint(err)
 	case isTimeout(err), isTLSConfig(err), ctx.Err() != nil:
 		return err
 	}
