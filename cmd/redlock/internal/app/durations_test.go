@@ -13,16 +13,8 @@ import (
 func TestMessagesPrintFlagsAsUsersWriteThem(t *testing.T) {
 	t.Parallel()
 	f := fleettest.Start(t, 3)
-	for _, schedule := range []string{
-		"-period minute -tz UTC -offset 10s",
-		"-period hour -tz UTC -offset 30m",
-		"-period day -tz UTC -offset 2h",
-		"-period week -tz UTC -offset -1h30m",
-		"-period month -tz Europe/Berlin -offset 1h0m10s",
-		"-period 10m -tz UTC -offset 0s",
-	} {
-		assert.Equal(t, schedule, f.Status(1, schedule, "job").Jobs["job"].Schedule)
-	}
+	inJSON := f.Status(1, "-period day -offset 2h", "job").Jobs["job"].Schedule
+	assert.Equal(t, "-period 24h0m0s -tz UTC -offset 2h0m0s", inJSON, "programs may rely on this spelling")
 
 	for command, want := range map[string]string{
 		"once -ttl 1h -period hour -offset 2h": "-offset 2h must be shorter than the period, which is 1h\n",

@@ -77,7 +77,7 @@ type periodReport struct {
 func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 	zone := cmp.Or(j.Calendar.Zone, time.UTC)
 	r := jobReport{
-		Name: j.Name, Health: v.health, Problem: v.problem, Schedule: calendar.String(j.Calendar),
+		Name: j.Name, Health: v.health, Problem: v.problem, Schedule: calendar.Canonical(j.Calendar),
 		Periods: []periodReport{}, decisive: newPeriodReport(v.entry, zone),
 	}
 	switch {
