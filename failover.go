@@ -22,6 +22,7 @@ func (c *Client) watchMasters(nodes []node.Node) {
 	for _, n := range nodes {
 		if n, ok := n.(*redisnode.Node); ok {
 			n.WatchMaster(c.confirmLocks)
+			c.redisNodes = append(c.redisNodes, n)
 		}
 	}
 }

@@ -146,11 +146,14 @@ func (c *Client) pingSpec(ctx context.Context) *lockkey.Spec {
 	}
 }
 
-// scheduleRecheckLocked starts the timer that rechecks failed nodes while the client holds a lock.
-// Calls recheck them with their own requests, but a holder may send nothing for a long time.
+// holderCheckInterval is how often a client that holds a lock starts the checks that are due.
+const holderCheckInterval = 2 * time.Second
+
+// scheduleRecheckLocked starts the timer that rechecks failed nodes and Sentinel masters while the
+// client holds a lock. Requests start those checks too, but a holder may send none for a long time.
 func (c *Client) scheduleRecheckLocked() {
 	if c.recheckTimer == nil {
-		c.recheckTimer = time.AfterFunc(nodeset.RecheckAfter, c.onRecheckTimer)
+		c.recheckTimer = time.AfterFunc(holderCheckInterval, c.onRecheckTimer)
 	}
 }
 
@@ -163,7 +166,11 @@ func (c *Client) onRecheckTimer() {
 	}
 	c.mu.Unlock()
 
-	if holdsLocks {
-		c.keys.Recheck()
+	if !holdsLocks {
+		return
+	}
+	c.keys.Recheck()
+	for _, n := range c.redisNodes {
+		n.CheckMaster()
 	}
 }

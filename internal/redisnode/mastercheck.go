@@ -189,6 +189,16 @@ func (n *Node) WatchMaster(moved func()) {
 	n.sender.masterMoved = moved
 }
 
+// CheckMaster starts a check as a request would. It does nothing unless the node is a connected
+// Sentinel group.
+func (n *Node) CheckMaster() {
+	n.sender.mu.Lock()
+	defer n.sender.mu.Unlock()
+	if c := n.sender.conn; c != nil {
+		c.startMasterCheckLocked(masterCheckInterval)
+	}
+}
+
 // recordMasterLocked records the master that a check or a dial has found, and reports a change.
 func (s *sender) recordMasterLocked(master string) {
 	if master == "" {
