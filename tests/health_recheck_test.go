@@ -132,7 +132,7 @@ func TestACheckOfAFailedNodeTellsALastingRejectionFromANarrowACL(t *testing.T) {
 
 func TestAMissingPermissionForARareCommandIsReportedFor15Minutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		denying := &refusing{Node: redlocktest.Nodes(1)[0].Conn(), op: node.OpExtend, err: errNoPerm}
+		denying := &refusing{Node: redlocktest.Nodes(1)[0].Conn(), op: node.OpExtend, err: errors.New("NOPERM")}
 		client, err := redlock.NewFrom([]node.Node{denying}, nil)
 		require.NoError(t, err)
 		defer client.Close()

@@ -91,9 +91,12 @@ func rejectionOf(op node.Op, err error, now time.Time) rejection {
 		permanent:  errors.Is(err, node.ErrConfig),
 		serverWide: redisnode.IsTransient(err),
 		denied:     redisnode.IsDenied(err),
-		staleAt:    now.Add(RecheckAfter),
+		staleAt:    now.Add(recheckAfter),
 	}
-	if r.permanent && op != node.OpAcquire && op != node.OpLook {
+
+	needsOperator := r.permanent || r.denied // a connection's first denial is not yet permanent
+	canBeRechecked := op == node.OpAcquire || op == node.OpLook
+	if needsOperator && !canBeRechecked {
 		r.staleAt = now.Add(configErrorLife)
 	}
 	return r

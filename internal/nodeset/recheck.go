@@ -14,9 +14,9 @@ import (
 // is a fault that no request has met for a while. This file decides what to send, and when.
 
 const (
-	// RecheckAfter is the age at which a fault becomes stale, and the least time between two rechecks
+	// recheckAfter is the age at which a fault becomes stale, and the least time between two rechecks
 	// of one server.
-	RecheckAfter = 10 * time.Second
+	recheckAfter = 10 * time.Second
 
 	// configErrorLife is that age for the configuration error of a command that a recheck does not
 	// send. Only the client's own use can repeat such an error, and alerts need time to report it.
@@ -60,7 +60,7 @@ func (m *Member) NextRecheck(newKey func() string) (Recheck, bool) {
 // nextRecheck returns a recheck without its key, or false if none is due.
 func (h *health) nextRecheck(now time.Time) (Recheck, bool) {
 	op := h.recheckOp(now)
-	if op == 0 || now.Sub(h.recheckedAt) < RecheckAfter {
+	if op == 0 || now.Sub(h.recheckedAt) < recheckAfter {
 		return Recheck{}, false
 	}
 
@@ -72,7 +72,7 @@ func (h *health) nextRecheck(now time.Time) (Recheck, bool) {
 func (h *health) recheckOp(now time.Time) node.Op {
 	unresponsive := h.down || h.reach != reachable
 	switch {
-	case unresponsive && now.Sub(h.errAt) < RecheckAfter:
+	case unresponsive && now.Sub(h.errAt) < recheckAfter:
 		return 0
 	case unresponsive, h.rejections[node.OpLook].isStale(now):
 		return node.OpLook

@@ -113,7 +113,7 @@ func TestARecheckGoesToTheFailedShardUnlessThatShardHasNoKeys(t *testing.T) {
 		m.Observe(&node.Request{Command: &node.Command{Op: node.OpAcquire, Key: "a"}}, Observation{Answer: timeout})
 
 		tries := 0
-		r, due := m.shards.nextRecheck(time.Now().Add(RecheckAfter), func() string {
+		r, due := m.shards.nextRecheck(time.Now().Add(recheckAfter), func() string {
 			tries++
 			return keys[tries%len(keys)]
 		})
