@@ -111,7 +111,9 @@ func TestAWithdrawnProbeDoesNotEndCleanup(t *testing.T) {
 		require.ErrorIs(t, err, redlock.ErrHeld)
 		third.set(true)
 		require.Equal(t, 1, nodes[2].Len(), "an orphan")
-		time.Sleep(20 * time.Second) // cleanup retries with exponential backoff
+		// Cleanup retries with exponential backoff. Its pauses must stay below 10 s, because the check
+		// of a failed node would also restart the cleanup.
+		time.Sleep(5 * time.Second)
 
 		third.mu.Lock()
 		last := len(third.sent) - 1
