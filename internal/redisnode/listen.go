@@ -127,7 +127,7 @@ func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 	beat := max(listenerBeat, t.sender.settings.NodeTimeout)
 	time.AfterFunc(beat, func() {
 		if t.hasWaiters() { // they send nothing between polls, but must leave a former master too
-			t.sender.checkOutdatedMaster()
+			t.sender.startMasterCheck(maxMasterAge)
 		}
 
 		switch {

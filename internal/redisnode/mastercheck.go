@@ -63,12 +63,12 @@ func (c *conn) awaitsMasterLocked() bool {
 	return !c.check.running || time.Now().Before(c.check.waitUntil)
 }
 
-// checkOutdatedMaster starts a check if the last check is too old to rely on.
-func (s *sender) checkOutdatedMaster() {
+// startMasterCheck starts a check if there is a connection whose last check is at least interval old.
+func (s *sender) startMasterCheck(interval time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.conn != nil && s.conn.masterAgeLocked() >= maxMasterAge {
-		s.conn.startMasterCheckLocked(masterCheckInterval)
+	if s.conn != nil {
+		s.conn.startMasterCheckLocked(interval)
 	}
 }
 
@@ -191,13 +191,7 @@ func (n *Node) WatchMaster(moved func()) {
 
 // CheckMaster starts a check as a request would. It does nothing unless the node is a connected
 // Sentinel group.
-func (n *Node) CheckMaster() {
-	n.sender.mu.Lock()
-	defer n.sender.mu.Unlock()
-	if c := n.sender.conn; c != nil {
-		c.startMasterCheckLocked(masterCheckInterval)
-	}
-}
+func (n *Node) CheckMaster() { n.sender.startMasterCheck(masterCheckInterval) }
 
 // recordMasterLocked records the master that a check or a dial has found, and reports a change.
 func (s *sender) recordMasterLocked(master string) {
