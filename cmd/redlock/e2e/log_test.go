@@ -30,6 +30,13 @@ func TestOnceLogsWhyAPeriodHasFailed(t *testing.T) {
 	}
 }
 
+func TestQuietDoesNotHideWhyAPeriodHasFailed(t *testing.T) {
+	day := time.Now().UTC().AddDate(0, 0, -2).Format(time.DateOnly)
+	once := start(t).command(t, "once", "-q", "-period", "day", "-for", day, "-wait", "1m", "settle", "sh", "-c", "exit 3")
+	require.Equal(t, 3, once.run())
+	assert.Regexp(t, "the job failed.* period="+day+" status=3\n$", once.errors())
+}
+
 func TestOnlyABackfillWarnsThatItsPeriodIsSkipped(t *testing.T) {
 	masters := start(t)
 	now := time.Now().UTC()

@@ -95,8 +95,8 @@ func (v *invocation) logFailure() {
 
 	switch {
 	case o.ChildSignal != "":
-		v.log.Warn("the job failed", "lock", v.name, "period", o.Period, "signal", o.ChildSignal)
+		v.log.Error("the job failed", "lock", v.name, "period", o.Period, "signal", o.ChildSignal)
 	case o.ChildExit != nil && *o.ChildExit != 0:
-		v.log.Warn("the job failed", "lock", v.name, "period", o.Period, "status", *o.ChildExit)
+		v.log.Error("the job failed", "lock", v.name, "period", o.Period, "status", *o.ChildExit)
 	}
 }

@@ -149,7 +149,7 @@ the period in which it was started, and never suppresses the next one.
 
 Schedule this command more often than the job is due, such as every hour for
 a daily job. The first call in each period runs the job, and the later calls
-retry it after a failure. With -period, a failure logs a warning with the
+retry it after a failure. With -period, a failure logs an error with the
 job's exit status or signal.
 
 With -wait, the other hosts wait for the result, and one of them takes over
