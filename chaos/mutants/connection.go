@@ -84,4 +84,9 @@ var connectionMutants = []Mutant{
 		},
 		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
 	},
+	{
+		Name: "new-master-gets-no-extension", Breaks: "the client does not extend its keys on a new master, so they expire while their locks are valid",
+		Edits:  []Edit{{"sender.recordMasterLocked", "go s.masterMoved()", "reached()"}},
+		Trials: byTest("TestAnExtensionOnAFormerMasterReachesItsSuccessorWithoutProlongingTheLock"), Killers: []string{killTest},
+	},
 }

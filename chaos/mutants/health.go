@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// Bugs in the handling of suspects, which are nodes whose requests have timed out.
+// Bugs in the handling of failed nodes. A suspect is a node whose requests have timed out.
 var healthMutants = []Mutant{
 	{
 		Name: "suspects-waited-for", Breaks: "the client sends requests to suspect nodes and waits for them as if they were healthy",
@@ -46,5 +46,15 @@ var healthMutants = []Mutant{
 		Name: "suspect-never-probed", Breaks: "a suspect node is never probed while the other nodes form a quorum",
 		Edits:  []Edit{{"Member.Admit", "!r.IsAnswered()", "hit(false)"}},
 		Trials: simulated("long-hang"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "silent-holder-never-rechecks", Breaks: "a holder that sends no requests reports a recovered node as failed",
+		Edits:  []Edit{{"Client.onRecheckTimer", "c.keys.Recheck()", "reached()"}},
+		Trials: byTest("TestAQuietClientReportsAFaultForAsLongAsItLasts"), Killers: []string{killTest},
+	},
+	{
+		Name: "waiter-never-rechecks", Breaks: "a waiter reports a recovered node as failed",
+		Edits:  []Edit{{"round.launch", "r.tracker.env.Recheck()", "reached()"}},
+		Trials: byTest("TestAQuietClientReportsAFaultForAsLongAsItLasts"), Killers: []string{killTest},
 	},
 }

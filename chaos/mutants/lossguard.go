@@ -37,4 +37,9 @@ var lossGuardMutants = []Mutant{
 		Edits:  []Edit{{"Delay.seekVote", "!d.Polling", "hit(false)"}},
 		Trials: byTest("TestADelayTakesTheMissingNodeFromItsQueue"), Killers: []string{killTest},
 	},
+	{
+		Name: "loss-guard-never-yields", Breaks: "the next caller takes the bare quorum again at once, so a client with a broken link starves the others",
+		Edits:  []Edit{{"Loop.Failed", "l.startYielding()", "reached()"}},
+		Trials: byTest("TestAClientWithABrokenLinkDoesNotStarveAHealthyClient"), Killers: []string{killTest},
+	},
 }
