@@ -18,8 +18,9 @@ const (
 	// of one server.
 	recheckAfter = 10 * time.Second
 
-	// configErrorLife is that age for the configuration error of a command that a recheck does not
-	// send. Only the client's own use can repeat such an error, and alerts need time to report it.
+	// configErrorLife is the age at which a configuration error becomes stale, if a recheck does not
+	// send the command that failed. A recheck cannot confirm such an error, so the error must last long
+	// enough for an alert to report it.
 	configErrorLife = 15 * time.Minute
 )
 
