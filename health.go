@@ -122,6 +122,8 @@ func (c *Client) ping(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// The key needs no rollback, because no other call uses its name.
 	votes := lockkey.New(c.pingSpec(ctx)).Set(ctx)
 	switch {
 	case votes.Err != nil:
@@ -135,8 +137,7 @@ func (c *Client) ping(ctx context.Context) error {
 
 // pingSpec describes a new key for Ping, or for the recheck of a failed node.
 func (c *Client) pingSpec(ctx context.Context) *lockkey.Spec {
-	// The key must outlast the rounds that fencing and the restart guard can add. It needs no
-	// rollback, because no other call uses its name.
+	// The key must outlast the rounds that fencing and the restart guard can add.
 	ttl := time.Second + 4*c.opts.NodeTimeout.Truncate(time.Millisecond)
 	untraced := lockkey.Hooks{Passed: c.keys.Hooks.Passed, Occupied: c.keys.Hooks.Occupied}
 	return &lockkey.Spec{

@@ -144,3 +144,35 @@ func TestAMissingPermissionForARareCommandIsReportedFor15Minutes(t *testing.T) {
 		assert.Equal(t, redlock.NodeUp, client.Health()[0].State)
 	})
 }
+
+func TestACheckOfAFailedNodeLeavesNoKey(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lostReplies int
+		shutDown    bool // the client shuts down while it waits for the reply
+	}{
+		"the node replies":      {},
+		"the reply is lost":     {lostReplies: 1},
+		"the client shuts down": {lostReplies: 1, shutDown: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				failed := c.nodes[0]
+				failed.Answer(errors.New("OOM"))
+				lock := c.held(time.Hour)
+				failed.Answer(nil)
+				failed.DropReplies(tc.lostReplies)
+
+				wasChecked := func() bool { return failed.Count(node.OpAcquire) == 2 }
+				require.Eventually(t, wasChecked, recheckLimit, 10*ms)
+				if tc.shutDown {
+					detach(t, lock)
+					require.NoError(t, c.client.Shutdown(t.Context()))
+				}
+
+				time.Sleep(2 * nodeTimeout)
+				assert.Zero(t, failed.Len())
+				assert.Zero(t, c.nodes[1].Count(node.OpRelease), "a healthy node gets no delete")
+			})
+		})
+	}
+}

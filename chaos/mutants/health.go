@@ -57,4 +57,9 @@ var healthMutants = []Mutant{
 		Edits:  []Edit{{"round.launch", "r.tracker.env.Recheck()", "reached()"}},
 		Trials: byTest("TestAQuietClientReportsAFaultForAsLongAsItLasts"), Killers: []string{killTest},
 	},
+	{
+		Name: "recheck-keeps-its-key", Breaks: "the check of a failed node leaves its key until it expires",
+		Edits:  []Edit{{"recheck.answered", "r.key.Discard()", "reached()"}},
+		Trials: byTest("TestACheckOfAFailedNodeLeavesNoKey"), Killers: []string{killTest},
+	},
 }

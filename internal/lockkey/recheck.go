@@ -30,6 +30,7 @@ func (e *Env) Recheck() {
 type recheck struct {
 	round
 	plan nodeset.Recheck
+	key  *Key
 }
 
 func (e *Env) sendRecheck(i int, plan nodeset.Recheck) {
@@ -39,10 +40,13 @@ func (e *Env) sendRecheck(i int, plan nodeset.Recheck) {
 
 	command := k.tracker.command(node.OpLook, 0)
 	if plan.Op == node.OpAcquire {
+		if !e.Nodes.Activity.TryEnter() { // a shutdown waits for the rollback; see answered
+			return
+		}
 		command = k.setCommand()
 	}
 
-	r := &recheck{plan: plan}
+	r := &recheck{plan: plan, key: k}
 	r.init(&k.tracker, r, roundstate.Collect, command)
 	r.state.Nodes = nodeset.Bit(i)
 	r.launch()
@@ -51,4 +55,21 @@ func (e *Env) sendRecheck(i int, plan nodeset.Recheck) {
 // Answered implements node.Receiver.
 func (r *recheck) Answered(req *node.Request, a node.Answer) {
 	r.round.Answered(req, r.plan.Interpret(a))
+}
+
+// answered rolls back a write, unless the node has rejected it. The ACL may deny the key, and a denied
+// delete would count as a new fault.
+func (r *recheck) answered(_ int, _ node.Answer, receipt roundstate.Receipt) {
+	if r.plan.Op != node.OpAcquire || !receipt.Ended {
+		return
+	}
+	defer r.nodes().Activity.Leave()
+
+	r.tracker.mu.Lock()
+	mayBeSet := r.tracker.state.MayBeSet()
+	r.tracker.mu.Unlock()
+
+	if mayBeSet {
+		r.key.Discard()
+	}
 }
