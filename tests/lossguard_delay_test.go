@@ -314,3 +314,29 @@ func TestAClientWithABrokenLinkDoesNotStarveAHealthyClient(t *testing.T) {
 		})
 	}
 }
+
+func TestADelayIsReportedOnlyByTheCallsThatHaveWaitedDuringIt(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
+		doWithin := func(limit time.Duration) error {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			return c.client.Do(ctx, lockName, guard, nothing)
+		}
+		var callers sync.WaitGroup
+		defer callers.Wait()
+
+		// The first caller gives up its delay after a second. The callers behind it then pause.
+		callers.Go(func() { assert.ErrorIs(t, doWithin(time.Second), redlock.ErrNoQuorum) })
+		time.Sleep(500 * ms)
+		callers.Go(func() { assert.ErrorIs(t, doWithin(600*ms), redlock.ErrNoQuorum) })
+		callers.Go(func() { assert.NoError(t, doWithin(time.Minute)) })
+		time.Sleep(510 * ms)
+
+		for _, n := range c.nodes {
+			n.Up()
+		}
+		err := doWithin(100 * ms)
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.NotErrorIs(t, err, redlock.ErrNoQuorum)
+	})
+}
