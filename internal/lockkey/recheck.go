@@ -57,8 +57,8 @@ func (r *recheck) Answered(req *node.Request, a node.Answer) {
 	r.round.Answered(req, r.plan.Interpret(a))
 }
 
-// answered rolls back a write, unless the node has rejected it. The ACL may deny the key, and a denied
-// delete would count as a new fault.
+// answered deletes the recheck's key if the node may have set it. It sends no delete after a rejected
+// write, because an ACL that denies the key would deny the delete too, which would count as a new fault.
 func (r *recheck) answered(_ int, _ node.Answer, receipt roundstate.Receipt) {
 	if r.plan.Op != node.OpAcquire || !receipt.Ended {
 		return

@@ -18,9 +18,8 @@ const (
 	// of one server.
 	recheckAfter = 10 * time.Second
 
-	// configErrorLife is the age at which a configuration error becomes stale, if a recheck does not
-	// send the command that failed. A recheck cannot confirm such an error, so the error must last long
-	// enough for an alert to report it.
+	// configErrorLife is the age at which a configuration error becomes stale if rechecks do not test
+	// the failed command. It is long enough for an alert to report the error.
 	configErrorLife = 15 * time.Minute
 )
 
