@@ -18,6 +18,9 @@ import (
 //
 // Faults of a server's state, such as "kill", "pause" and "flush", cannot overlap on one node.
 // "evict", "lose-fences" and the client clock faults work only with the driver [Redlock].
+//
+// In a scenario, a connection that has lost a message to "partition", "drop-request" or "drop-reply" is
+// closed when that fault ends. After [Cluster.Inject], such a connection stays silent.
 type Fault struct {
 	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill", in any case
 	At    time.Duration `json:"at"`    // when it starts

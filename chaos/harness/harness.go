@@ -79,7 +79,7 @@ type Config struct {
 // [Scenario.Scale] and [Result.NeededTTL] for a lock that is too slow for the TTL.
 //
 // A missed time limit is inconclusive instead of a failure if a stall of the machine can explain it,
-// such as a stall of a quarter of the TTL during a wait. The harness measures only its own stalls, so
+// such as a stall of half a second during a wait. The harness measures only its own stalls, so
 // a stall of a server or a command can still make a lock miss a time limit.
 func Run(ctx context.Context, config Config) (*Result, error) {
 	return run(ctx, config, config.newBackend)
@@ -141,7 +141,9 @@ func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err
 	work.Blocked = func() { rec.transcript.Inspect(c.scenario.Nodes, c.backend.Read) }
 	for client := 1; client <= c.scenario.Clients; client++ {
 		for node := 1; node <= c.scenario.Nodes; node++ {
-			c.backend.Proxy(client, node).Observe(func(args []string) func([]byte, proxy.Kind) {
+			p := c.backend.Proxy(client, node)
+			p.CloseDeadConnections()
+			p.Observe(func(args []string) func([]byte, proxy.Kind) {
 				return rec.transcript.Add(client, node, args)
 			})
 		}

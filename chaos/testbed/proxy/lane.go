@@ -23,10 +23,11 @@ var errEnded = errors.New("proxy: the connection has ended")
 type operation int
 
 const (
-	deliver operation = iota // write the parcel's bytes
-	connect                  // dial the server
-	finish                   // half-close the connection
-	abort                    // reset the connection
+	deliver    operation = iota // write the parcel's bytes
+	connect                     // dial the server
+	finish                      // half-close the connection
+	abort                       // reset the connection
+	endReplies                  // send EOF to the client, but keep reading its requests
 )
 
 // A parcel is an operation that is queued in a lane, with the network faults that apply to it.

@@ -52,7 +52,8 @@ type Proxy struct {
 	kept   atomic.Int64            // see Kept
 	work   sync.WaitGroup          // every goroutine of the proxy
 
-	observer atomic.Pointer[observer] // see Observe
+	observer   atomic.Pointer[observer] // see Observe
+	closesDead atomic.Bool              // see CloseDeadConnections
 
 	serverCloses atomic.Int64 // see Connections.ClosedByServer
 

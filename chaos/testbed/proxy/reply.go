@@ -70,6 +70,7 @@ func (s *session) answerLocked(to slot, raw []byte) {
 	case to.rule.Kind == Duplicate: // discard the reply to the duplicate
 	case to.rule.Kind == DropReply:
 		s.proxy.count(DropReply)
+		s.lostTo(to.rule)
 		s.dropReplies = true
 	case to.rule.Kind == EOFAfterApply:
 		s.proxy.count(EOFAfterApply)
@@ -103,7 +104,8 @@ func (s *session) toClientLocked(m *message, p parcel) {
 	if s.dropReplies {
 		return
 	}
-	if p.effect = s.proxy.network(m, ToClient); p.lost {
+	if p.effect = s.proxy.network(m, ToClient); p.lostTo != nil {
+		s.lostTo(p.lostTo)
 		s.dropReplies = true
 		return
 	}

@@ -12,7 +12,8 @@ import (
 // readRequests reads the client's requests until the client closes the connection.
 func (s *session) readRequests() {
 	begin := &message{conn: s.number, event: true}
-	if e := s.proxy.network(begin, ToServer); e.lost {
+	if e := s.proxy.network(begin, ToServer); e.lostTo != nil {
+		s.lostTo(e.lostTo)
 		s.dropRequests = true
 	} else {
 		s.toServer.put(parcel{operation: connect, effect: e})
@@ -85,7 +86,8 @@ func (s *session) request(q *request) {
 	out := parcel{raw: q.raw, effect: s.proxy.network(m, ToServer)}
 	s.streams = s.streams || q.isAny(streaming)
 	switch {
-	case out.lost:
+	case out.lostTo != nil:
+		s.lostTo(out.lostTo)
 		m.report(nil, DropRequest)
 		s.dropRequests = true
 	case s.streams || len(q.ends) == 0:
@@ -119,6 +121,7 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 	switch r.Kind {
 	case DropRequest:
 		s.proxy.count(r.Kind)
+		s.lostTo(r)
 		s.dropRequests = true
 	case Reset:
 		s.proxy.count(r.Kind) // count before the client can see the reset

@@ -106,9 +106,9 @@ func (r *rule) delay(d chance.Dice) time.Duration { return d.In(r.Min, r.Max) }
 
 // An effect is the combined result of the network faults on one message.
 type effect struct {
-	lost  bool
-	due   time.Time         // earliest delivery time; zero means immediately
-	gates []<-chan struct{} // delivery also waits until all of these are closed
+	lostTo *rule             // the fault that drops the message, or nil
+	due    time.Time         // earliest delivery time; zero means immediately
+	gates  []<-chan struct{} // delivery also waits until all of these are closed
 
 	rate int // bytes per second; 0 means no limit
 	size int // bytes per piece; 0 means unsliced
@@ -147,7 +147,7 @@ func (r *rule) affect(e *effect, dice chance.Dice) {
 	case Slice:
 		e.size, e.pause, e.min, e.max = r.Size, dice, r.Min, r.Max
 	case Blackhole, Forget:
-		e.lost = true
+		e.lostTo = r
 	case Hold:
 		e.gates = append(e.gates, r.removed)
 	}

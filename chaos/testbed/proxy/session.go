@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,6 +23,7 @@ type session struct {
 	done       chan struct{} // closed when the session has ended
 	serverDone chan struct{} // closed when nothing more can be sent to the server
 	ending     sync.WaitGroup
+	isDead     atomic.Bool // lostTo has scheduled an EOF
 
 	// Only the readRequests goroutine uses these fields.
 	requests     uint64
@@ -197,6 +199,9 @@ func (s *session) writeReplies() {
 		case finish:
 			_ = w.w.Flush()
 			s.hangUp()
+		case endReplies:
+			_ = w.w.Flush()
+			closeWrite(s.client)
 		default:
 			_ = w.write(&p)
 		}
