@@ -20,9 +20,9 @@ import (
 var ErrHeld = errors.New("lock is held by another client")
 
 // A Driver connects one client to the nodes. The harness calls it for every client: once to
-// measure the lock's speed, once for the scenario, and again after the client has crashed. Nodes may
-// be unreachable at that time, so a Driver should connect lazily, as go-redis does. An error ends
-// the run. The call has no time limit.
+// measure the lock's speed, once for the scenario, and again after the client has crashed. An error
+// ends the run. But nodes may be unreachable after a crash, so the harness then retries until the
+// faults and the recovery time are over. The call has no time limit.
 type Driver func(ctx context.Context, nodes []Node) (Locker, error)
 
 // A Node is an independent Redis server, reached over plain TCP. Every client has its own

@@ -29,6 +29,7 @@ const (
 	availability    checkName = "availability"
 	retention       checkName = "retention"
 	validity        checkName = "validity"
+	atomicExpiry    checkName = "atomic expiry"
 )
 
 // violations maps each safety check to the description of its failure.
@@ -60,9 +61,11 @@ type checker struct {
 
 	findings    []check.Finding
 	overlaps    int
-	excused     []check.Outcome     // the failures that unlessExcused has made inconclusive
 	explanation *report.Explanation // of the first failed check other than those of safety, or nil
 	breaches    []rules.Breach
+
+	excused            []check.Outcome     // the failures that an excuse has made inconclusive
+	excusedExplanation *report.Explanation // of the first of those, or nil
 }
 
 // newChecker returns a checker for a run of s. It removes the Seen events of faults on unused nodes
@@ -170,19 +173,48 @@ func (c *checker) expiry(work workload.Result) check.Outcome {
 	}
 
 	o := expiry.is(work.Expiry.Status, work.Expiry.Detail)
-	if o.Status != check.Failed {
+	if work.ExpiryWait == (history.Span{}) {
 		return o
 	}
+
 	wait := explain.Wait{Span: work.ExpiryWait, Limit: c.scenario.Recovery, Recovery: c.scenario.Recovery}
 	wait.Summary = "A holder let its lock expire, but the other client did not get the lock within " + words.Length(wait.Limit) + "."
-	return c.blocked(o, wait, wait.Explain(c.Intervals, c.transcript))
+	blockage := wait.Explain(c.Intervals, c.transcript)
+	switch {
+	case blockage.Overextended:
+		o = expiry.is(check.Failed, "an extension made the keys outlast the TTL")
+	case o.Status != check.Failed:
+		return o
+	}
+	return c.blocked(o, wait, blockage)
+}
+
+// atomicExpiry returns a failure if the scenario crashes a client, and a crash at another moment would
+// have left a key without a TTL. It has no other result, because it does not recognize every protocol.
+func (c *checker) atomicExpiry() []check.Outcome {
+	if !slices.Contains(c.Header.Faults, plan.CrashClient) {
+		return nil
+	}
+	gap, explanation, breach := explain.SeparateExpiry(c.Intervals, c.transcript)
+	if explanation == nil {
+		return nil
+	}
+
+	const text = "the lock creates its key and sets the TTL in separate commands"
+	c.mark(gap, text, explanation)
+	c.breaches = append(c.breaches, breach)
+	return []check.Outcome{atomicExpiry.is(check.Failed, text)}
 }
 
 // blocked returns the outcome of a check that failed because of a wait, and keeps its explanation.
 func (c *checker) blocked(failure check.Outcome, wait explain.Wait, b explain.Blockage) check.Outcome {
-	o := c.unlessExcused(failure, c.stallBehindWait(wait.Span, b.MissedDelete))
+	excuse := c.excuseFor(c.stallBehindWait(wait.Span, b))
+	if b.LostReply {
+		excuse = "a fault dropped a reply that the lock needed before it could delete its keys"
+	}
+
+	o := c.missed(failure, wait.Span, b.Explanation, excuse)
 	if o.Status == check.Failed {
-		c.mark(wait.Span, o.Detail, b.Explanation)
 		c.breaches = append(c.breaches, b.Breach)
 	}
 	return o

@@ -41,6 +41,21 @@ var wrongLocks = []wrongLock{
 	{mistake: plainDelete, rule: rules.Ownership, scenario: "crashed-holder", evidence: `DEL.* deleted client-\d's key|deleted client-\d's key with DEL`},
 	{mistake: overwritingExtension, rule: rules.Ownership, scenario: "crashed-holder", evidence: `Extend succeeded after its lock had expired.* sent SET`},
 	{mistake: noTTL, rule: rules.Expiry, scenario: "crashed-holder", evidence: `"job-1" stayed on nodes [^,]*, and has no TTL`},
+	{mistake: separateExpiry, rule: rules.Expiry, scenario: "crashed-holder", evidence: `with SETNX, and set its TTL in a separate PEXPIRE`},
+	{mistake: extendsBySeconds, rule: rules.Expiry, scenario: "crashed-holder", evidence: `\(GET, EXPIRE\).* outlasts the scenario's TTL of 2 s`},
+	{mistake: quorumOfReachable, rule: rules.Majority, scenario: "restarted-client", evidence: `only 2 of 5 nodes agreed .*did not reach nodes 3-5`},
+	{mistake: roundsDownInAcquire, rule: rules.Validity, scenario: "fractional-ttl", evidence: `Acquire rounded the TTL of 6,900 ms down to 6 s`},
+	{mistake: roundsDownInExtend, rule: rules.Validity, scenario: "fractional-ttl", evidence: `Extend rounded the TTL of 6,900 ms down to 6 s`},
+	{mistake: renewsAfterFailure, rule: rules.Validity, scenario: "crashed-holder", evidence: `Extend failed, but .* new validity`},
+	{mistake: sharedToken, rule: rules.Ownership, scenario: "crashed-holder", evidence: `with the same value: "SET job-1 locked`},
+}
+
+// correctVariants maps each variant to the scenario that could mistake it for a wrong lock.
+var correctVariants = map[variant]string{
+	oneConnection:      "lost-replies",
+	scriptedExpiry:     "crashed-holder",
+	needsQuorumToStart: "restarted-client",
+	roundsUp:           "fractional-ttl",
 }
 
 func runOf(r *harness.Result) rules.Run {
@@ -84,7 +99,7 @@ func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
 
 // Such a lock never calls a node after its lock has expired, so only a late request exposes it.
 func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testing.T) {
-	lock := textbook{mistake: overwritingExtension, checksValidity: true, nodeTimeout: 50 * ms, simulated: true}
+	lock := textbook{mistake: overwritingExtension, variant: checksValidity, nodeTimeout: 50 * ms, simulated: true}
 	r := simulate(t, harness.Config{Scenario: shipped(t, "late-requests"), Driver: lock.driver, Seed: 1})
 	wrongLock{rule: rules.Ownership, evidence: `sent SET before this hold began\. It arrived 1\.4 s later, and overwrote`}.assertBlamed(t, []rules.Run{runOf(r)})
 }
@@ -104,6 +119,25 @@ func TestTheCorrectLockPassesEveryRule(t *testing.T) {
 	for _, row := range rows {
 		assert.Equal(t, check.Passed, row.Status, "%+v", row)
 	}
+}
+
+func TestUnusualCorrectLocksPass(t *testing.T) {
+	skipUnderRace(t)
+	for v, scenario := range correctVariants {
+		t.Run(string(v), func(t *testing.T) {
+			lock := textbook{variant: v, nodeTimeout: 50 * ms, simulated: true}
+			r := simulate(t, harness.Config{Scenario: shipped(t, scenario), Driver: lock.driver, Seed: 1})
+			assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+		})
+	}
+}
+
+func TestARollbackThatNeededALostReplyIsNoFailure(t *testing.T) {
+	lock := textbook{variant: uncachedDelete, nodeTimeout: 50 * ms, simulated: true}
+	r := simulate(t, harness.Config{Scenario: shipped(t, "lost-replies"), Driver: lock.driver, Seed: 1})
+	assert.Equal(t, harness.Inconclusive, r.Verdict)
+	assert.Contains(t, r.Reason, "a fault dropped a reply that the lock needed")
+	assert.Contains(t, r.Summary.Explanation.Text, "NOSCRIPT")
 }
 
 // A trial is a lock's real-time runs with one seed.

@@ -1,10 +1,13 @@
 package harness
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
+	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -26,18 +29,19 @@ func (c *checker) stallDuring(s history.Span, least time.Duration) (longest time
 
 // stallBehindWait returns a stall that can explain why nobody got the lock during wait, or zero.
 //
-// A short stall makes one request time out, and the keys of that attempt expire after a TTL. The limits
-// of a wait allow for that, so only a stall that takes a large part of the TTL or the recovery time
-// counts. They do not allow for it if the TTL exceeds the recovery time. A delete that timed out then
-// explains the whole wait, and any earlier stall shows that the machine was too busy for a node timeout.
-func (c *checker) stallBehindWait(wait history.Span, missedDelete bool) time.Duration {
+// A lock's node timeout does not grow with the TTL, and any stall shows that the machine may have been too
+// busy for that timeout. So any stall counts if the lock was blocked by keys whose deletes can have timed
+// out. Otherwise the stall must be long, because the limits of a wait allow for a few failed attempts.
+func (c *checker) stallBehindWait(wait history.Span, b explain.Blockage) time.Duration {
 	ttl, recovery := c.scenario.TTL, c.scenario.Recovery
-	span, least := history.Span{From: wait.From - ttl, To: wait.To}, max(min(ttl, recovery)/4, minStall)
-	stall := c.stallDuring(span, least)
-	if missedDelete && ttl > recovery {
-		stall = max(stall, c.stallDuring(history.Span{From: span.From, To: wait.From}, 0))
+	span := history.Span{From: wait.From - ttl, To: cmp.Or(b.LeftAt, wait.To)}
+	if b.MissedDelete {
+		span.To = max(span.To, wait.From)
+		return c.stallDuring(span, 0)
 	}
-	return stall
+
+	long := min(ttl/4, recovery/4, maxStall)
+	return c.stallDuring(span, max(long, minStall))
 }
 
 // stallBehindLoss returns a stall that can explain why a holder lost its lock, or zero. A holder has
@@ -47,20 +51,34 @@ func (c *checker) stallBehindLoss(lost time.Duration) time.Duration {
 	return c.stallDuring(history.Span{From: lost - ttl, To: lost + ttl}, max(ttl/10, minStall))
 }
 
-// unlessExcused makes a failure inconclusive if the given stall, which can explain it, is not zero. It
-// does the same if the lock is too slow for the scenario's time limits.
-func (c *checker) unlessExcused(failure check.Outcome, stall time.Duration) check.Outcome {
-	var excuse string
+// excuseFor says why a missed time limit may not be the lock's mistake, or returns "". The given stall can
+// explain the miss, unless it is zero.
+func (c *checker) excuseFor(stall time.Duration) string {
 	switch {
 	case stall > 0:
-		excuse = "the machine stalled for " + words.Length(stall)
+		return "the machine stalled for " + words.Length(stall)
 	case c.scenario.requiresLiveness() && c.isTooSlowForTTL(), c.isTooSlowForRecovery():
-		excuse = "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
-	default:
+		return "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
+	}
+	return ""
+}
+
+// missed returns the outcome of a check whose time limit was missed during s. An excuse makes the failure
+// inconclusive. The explanation is kept in either case, because an excuse can hide a real mistake.
+func (c *checker) missed(failure check.Outcome, s history.Span, e *report.Explanation, excuse string) check.Outcome {
+	if c.Noise >= minStall {
+		e.Text += " The machine stalled for up to " + words.Length(c.Noise) + " during this run."
+	}
+	if excuse == "" {
+		c.mark(s, failure.Detail, e)
 		return failure
 	}
 
-	failure.Status, failure.Detail = check.Inconclusive, excuse+"; "+failure.Detail
+	e.Text += " This does not count as a failure, because " + excuse + "."
+	c.excusedExplanation = cmp.Or(c.excusedExplanation, e)
+
+	failure.Status = check.Inconclusive
+	failure.Detail = excuse + "; " + failure.Detail
 	c.excused = append(c.excused, failure)
 	return failure
 }

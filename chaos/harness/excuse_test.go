@@ -35,7 +35,8 @@ func judgePause(t *testing.T, requirement string, stall history.Span, lockSpeed 
 		history.Event{At: 17 * time.Second, Kind: history.Holds, Client: 2, Call: 2, Token: "b", Until: 18 * time.Second},
 	)
 	c := &Cluster{scenario: &s, setup: cluster.Setup{Plan: p}}
-	r, _ := c.judge(rec, &Config{})
+	r, input := c.judge(rec, &Config{})
+	r.Summary.Explanation = input.Explanation
 	return r
 }
 
@@ -62,11 +63,14 @@ func TestAStallOrASlowLockExcusesOnlyWhatItCanExplain(t *testing.T) {
 
 			r = judgePause(t, test.requirement, stallAt(16500*ms, test.longStall), 0, test.event)
 			assert.Equal(t, Fail, r.Verdict, "a stall after the failure")
+			explanation := r.Summary.Explanation.Text
+			assert.Contains(t, explanation, "The machine stalled for up to "+words.Length(test.longStall))
 
 			r = judgePause(t, test.requirement, stallAt(1500*ms, test.longStall), 0, test.event)
 			assert.Equal(t, Inconclusive, r.Verdict)
 			assert.Equal(t, "the machine stalled for "+words.Length(test.longStall)+"; "+failure, r.Reason)
 			assert.Len(t, r.Checks, 7, "an excused failure names no rule")
+			assert.Contains(t, r.Summary.Explanation.Text, explanation+" This does not count as a failure")
 
 			r = judgePause(t, test.requirement, history.Span{}, speed(time.Second), test.event)
 			assert.Equal(t, Inconclusive, r.Verdict)
@@ -75,22 +79,27 @@ func TestAStallOrASlowLockExcusesOnlyWhatItCanExplain(t *testing.T) {
 	}
 }
 
-func TestAShortStallExcusesOnlyAMissedDeleteWhoseKeyOutlastsTheLimit(t *testing.T) {
-	const short = 25 * time.Millisecond
-	wait := history.Span{From: 7 * time.Second, To: 13 * time.Second}
+func TestWhichStallsExplainAWait(t *testing.T) {
+	const short, long = 25 * time.Millisecond, 899 * time.Millisecond
+	wait := history.Span{From: 7 * time.Second, To: 37 * time.Second}
+	missedDelete := explain.Blockage{MissedDelete: true, LeftAt: 9 * time.Second}
+	neverDeletes := explain.Blockage{LeftAt: 2 * time.Second}
 	for _, test := range []struct {
-		name         string
-		ttl, stallAt time.Duration
-		missedDelete bool
-		want         time.Duration
+		name     string
+		blockage explain.Blockage
+		stall    history.Span
+		want     time.Duration
 	}{
-		{name: "a missed delete", ttl: 16 * time.Second, stallAt: time.Second, missedDelete: true, want: short},
-		{name: "a lock that never deletes", ttl: 16 * time.Second, stallAt: time.Second},
-		{name: "a stall after the keys were left", ttl: 16 * time.Second, stallAt: 8 * time.Second, missedDelete: true},
-		{name: "a key that expires in time", ttl: 2 * time.Second, stallAt: 6 * time.Second, missedDelete: true},
+		{name: "a short stall before a missed delete", blockage: missedDelete, stall: stallAt(8*time.Second, short), want: short},
+		{name: "a long stall after a missed delete", blockage: missedDelete, stall: stallAt(10*time.Second, long)},
+		{name: "a short stall of a lock that never deletes", blockage: neverDeletes, stall: stallAt(time.Second, short)},
+		{name: "a long stall while that lock left its keys", blockage: neverDeletes, stall: stallAt(time.Second, long), want: long},
+		{name: "a long stall after that lock left its keys", blockage: neverDeletes, stall: stallAt(3*time.Second, long)},
+		{name: "a short stall without leftover keys", stall: stallAt(8*time.Second, short)},
+		{name: "a long stall that is short compared with the TTL", stall: stallAt(8*time.Second, long), want: long},
 	} {
-		c := &checker{scenario: &Scenario{TTL: test.ttl, Recovery: wait.Length()}, stalls: []history.Span{stallAt(test.stallAt, short)}}
-		assert.Equal(t, test.want, c.stallBehindWait(wait, test.missedDelete), test.name)
+		c := &checker{scenario: &Scenario{TTL: 8 * time.Second, Recovery: 22 * time.Second}, stalls: []history.Span{test.stall}}
+		assert.Equal(t, test.want, c.stallBehindWait(wait, test.blockage), test.name)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"time"
@@ -78,10 +77,6 @@ const flawedNodeTimeout = 25 * time.Millisecond
 
 // sendToAll sends a command to each node in turn, and counts the nodes that reply OK.
 func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int) {
-	request := fmt.Appendf(nil, "*%d\r\n", len(command))
-	for _, arg := range command {
-		request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(arg), arg)
-	}
 	time.Sleep(l.latency)
 	defer time.Sleep(l.latency)
 	for node := 1; node <= l.nodes; node++ {
@@ -90,7 +85,7 @@ func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int
 			continue
 		}
 		timeout := time.AfterFunc(flawedNodeTimeout, func() { _ = conn.Close() })
-		_, _ = conn.Write(request)
+		_, _ = conn.Write(encode(command))
 		if reply, _ := bufio.NewReader(conn).ReadString('\n'); reply == "+OK\r\n" {
 			ok++
 		}

@@ -55,7 +55,7 @@ func (c *checker) availability() check.Outcome {
 // unavailable returns the outcome for an outage whose wait exceeds the limit.
 func (c *checker) unavailable(o liveness.Outage) check.Outcome {
 	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
-	wait := explain.Wait{Span: o.Wait, Limit: c.waitLimit(), Recovery: c.scenario.Recovery, DuringOutage: true}
+	wait := explain.Wait{Span: o.Wait, Limit: c.waitLimit(), Recovery: c.scenario.Recovery, DuringOutage: true, Stalls: c.stalls}
 	wait.Summary = "Nobody got the lock for " + words.Length(wait.Length()) + ", although a majority of the nodes had no fault." +
 		" The limit is " + words.Length(wait.Limit) + ": the TTL plus the scenario's recovery time."
 	return c.blocked(availability.is(check.Failed, text), wait, wait.Explain(c.Intervals, c.transcript))
@@ -112,9 +112,11 @@ func (c *checker) availabilityHint() string {
 }
 
 // untestedNodes returns the nodes on which a lock could still depend after it has passed the check
-// of availability. It returns nil if the scenario does not require that check.
+// of availability. It returns nil if the scenario does not require that check, or if it fails a
+// whole minority, which tests how many nodes the lock needs rather than which.
 func (c *checker) untestedNodes() (untested []int) {
-	if !c.scenario.requires(requireGrants) {
+	failsMinority := slices.ContainsFunc(c.scenario.Faults, func(f Fault) bool { return f.Nodes == "minority" })
+	if !c.scenario.requires(requireGrants) || failsMinority {
 		return nil
 	}
 	long := c.longOutages()
@@ -138,11 +140,8 @@ func (c *checker) retention() check.Outcome {
 		if len(losses) > 1 {
 			text += fmt.Sprintf(", the first of %d losses", len(losses))
 		}
-		o := c.unlessExcused(retention.is(check.Failed, text), c.stallBehindLoss(first.To))
-		if o.Status == check.Failed {
-			c.mark(history.Span{From: first.To, To: first.To}, text, explain.Loss(c.Intervals, c.transcript, first))
-		}
-		return o
+		at, explanation := history.Span{From: first.To, To: first.To}, explain.Loss(c.Intervals, c.transcript, first)
+		return c.missed(retention.is(check.Failed, text), at, explanation, c.excuseFor(c.stallBehindLoss(first.To)))
 	}
 
 	exposed := liveness.Exposed(c.Intervals)

@@ -35,6 +35,7 @@ type Result struct {
 	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
 	// "activity" and "expiry". Then come "availability" if [Scenario.Require] has "grants",
 	// "retention" if it has "holds", "validity" if it has that, and the results of [Config.Checks].
+	// The check "atomic expiry" follows only if it fails.
 	// If a failure proves that the lock breaks a rule of Redlock, a failed check follows whose name
 	// is "rule: " and that rule.
 	Checks []check.Outcome
@@ -78,6 +79,9 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	others = append(others, checks.required()...)
 	for _, extra := range config.Checks {
 		others = append(others, extra.outcome(h))
+	}
+	if !config.SkipExpiry {
+		others = append(others, checks.atomicExpiry()...)
 	}
 	expectsViolation := s.Expect == expectViolation
 	// An excused failure comes first, because it says more than any other inconclusive check.
@@ -126,6 +130,9 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		var breaches []rules.Breach
 		input.Explanation, breaches = explain.First(input, rec.transcript, checks.claims)
 		checks.breaches = append(checks.breaches, breaches...)
+	}
+	if r.Verdict == Inconclusive {
+		input.Explanation = checks.excusedExplanation
 	}
 	if r.Verdict == Fail {
 		r.Checks = append(r.Checks, checks.brokenRules()...)

@@ -5,10 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"net"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
@@ -32,47 +33,76 @@ const (
 	plainDelete           mistake = "plain DEL"
 	overwritingExtension  mistake = "overwriting extension"
 	noTTL                 mistake = "no TTL"
+	separateExpiry        mistake = "SETNX, then PEXPIRE"
+	extendsBySeconds      mistake = "milliseconds passed to EXPIRE"
+	quorumOfReachable     mistake = "majority of the nodes that were up at the start"
+	roundsDownInAcquire   mistake = "TTL rounded down in acquiring"
+	roundsDownInExtend    mistake = "TTL rounded down in extending"
+	renewsAfterFailure    mistake = "new validity after a failed extension"
+	sharedToken           mistake = "one token for all clients"
+)
+
+// A variant is an unusual but correct way to implement Redlock.
+type variant string
+
+const (
+	usual              variant = ""
+	checksValidity     variant = "no extension after the expiry"
+	oneConnection      variant = "keeps its connections after a timeout"
+	scriptedExpiry     variant = "SETNX and PEXPIRE in a script"
+	needsQuorumToStart variant = "does not start without a quorum"
+	roundsUp           variant = "TTL rounded up"
+	uncachedDelete     variant = "gets NOSCRIPT before every delete"
 )
 
 const (
-	deleteScript = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) end return 0`
-	extendScript = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) end return 0`
-	checkScript  = `if redis.call("GET", KEYS[1]) == ARGV[1] then return 1 end return 0`
+	deleteScript  = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) end return 0`
+	extendScript  = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) end return 0`
+	acquireScript = `if redis.call("SETNX", KEYS[1], ARGV[1]) == 1 then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) end return 0`
+	checkScript   = `if redis.call("GET", KEYS[1]) == ARGV[1] then return 1 end return 0`
 )
 
 // A textbook is a Redlock that follows the published algorithm, except for one mistake. It has no
 // retries and no background cleanup.
 type textbook struct {
-	mistake        mistake
-	nodeTimeout    time.Duration
-	checksValidity bool // not a mistake: Extend fails at once if the lock has expired
-	simulated      bool // the nodes are those of [harness.Simulate]
+	mistake     mistake
+	variant     variant
+	nodeTimeout time.Duration
+	simulated   bool // the nodes are those of [harness.Simulate]
 }
 
 func (t textbook) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
-	l := &textbookLocker{textbook: t}
+	open, closeNodes := context.WithCancel(ctx)
+	l := &textbookLocker{textbook: t, closeNodes: closeNodes}
 	for i, n := range nodes {
-		// Only a request's context limits its time.
-		o := &redis.Options{Addr: n.Addr, ContextTimeoutEnabled: true, ReadTimeout: -1, WriteTimeout: -1, MaxRetries: -1, DialerRetries: 1}
+		dial := func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", n.Addr) }
 		if t.simulated {
-			dial := harness.Dialer(ctx)
-			o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, i+1) }
+			dialNode := harness.Dialer(ctx)
+			dial = func(ctx context.Context) (net.Conn, error) { return dialNode(ctx, i+1) }
 		}
-		l.nodes = append(l.nodes, redis.NewClient(o))
+		l.nodes = append(l.nodes, &textbookNode{dial: dial, open: open, keepsConnection: t.variant == oneConnection})
+	}
+
+	reachable := slices.DeleteFunc(slices.Clone(l.nodes), func(n *textbookNode) bool { return n.connect(ctx) != nil })
+	switch {
+	case t.mistake == quorumOfReachable:
+		l.nodes = reachable
+	case t.variant == needsQuorumToStart && len(reachable) < quorum.Majority(len(nodes)):
+		closeNodes()
+		return nil, errors.New("too few nodes are up")
 	}
 	return l, nil
 }
 
 type textbookLocker struct {
 	textbook
-	nodes []*redis.Client
+	nodes      []*textbookNode
+	closeNodes context.CancelFunc
 }
 
-func (l *textbookLocker) Close() (err error) {
-	for _, n := range l.nodes {
-		err = errors.Join(err, n.Close())
-	}
-	return err
+func (l *textbookLocker) Close() error {
+	l.closeNodes()
+	return nil
 }
 
 // A request asks one node, and reports whether the node agreed.
@@ -153,21 +183,25 @@ func (l *textbookLocker) deadline(start time.Time, ttl time.Duration) time.Time 
 	return start.Add(ttl - drift)
 }
 
+// milliseconds returns the TTL as the lock sends it to a node.
+func (l *textbookLocker) milliseconds(ttl time.Duration, roundsDown bool) string {
+	switch {
+	case roundsDown:
+		ttl = ttl.Truncate(time.Second)
+	case l.variant == roundsUp:
+		ttl = (ttl + time.Second - 1).Truncate(time.Second)
+	}
+	return strconv.FormatInt(ttl.Milliseconds(), 10)
+}
+
 func (l *textbookLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
 	lock := &textbookLock{textbookLocker: l, name: name, token: rand.Text()}
-	set := redis.SetArgs{Mode: "NX", TTL: ttl}
-	if l.mistake == noTTL {
-		set.TTL = 0
+	if l.mistake == sharedToken {
+		lock.token = "locked"
 	}
 
 	start := time.Now()
-	v := l.askAll(ctx, func(ctx context.Context, node int) (bool, error) {
-		err := l.nodes[node].SetArgs(ctx, name, lock.token, set).Err()
-		if errors.Is(err, redis.Nil) {
-			return false, nil
-		}
-		return err == nil, err
-	})
+	v := l.askAll(ctx, func(ctx context.Context, node int) (bool, error) { return lock.set(ctx, l.nodes[node], ttl) })
 	if l.mistake == noElapsedInAcquire {
 		start = time.Now()
 	}
@@ -191,6 +225,22 @@ type textbookLock struct {
 
 func (l *textbookLock) Remaining() time.Duration { return time.Until(l.until) }
 
+func (l *textbookLock) set(ctx context.Context, n *textbookNode, ttl time.Duration) (bool, error) {
+	px := l.milliseconds(ttl, l.mistake == roundsDownInAcquire)
+	switch {
+	case l.mistake == noTTL:
+		return n.do(ctx, "SET", l.name, l.token, "NX")
+	case l.mistake == separateExpiry:
+		if isSet, err := n.do(ctx, "SETNX", l.name, l.token); !isSet {
+			return false, err
+		}
+		return n.do(ctx, "PEXPIRE", l.name, px)
+	case l.variant == scriptedExpiry:
+		return n.do(ctx, "EVAL", acquireScript, "1", l.name, l.token, px)
+	}
+	return n.do(ctx, "SET", l.name, l.token, "NX", "PX", px)
+}
+
 // rollBack deletes the keys of a failed attempt, once.
 func (l *textbookLock) rollBack(ctx context.Context, set votes) {
 	if l.mistake == noRollback {
@@ -205,11 +255,16 @@ func (l *textbookLock) rollBack(ctx context.Context, set votes) {
 }
 
 func (l *textbookLock) delete(ctx context.Context, node int) (bool, error) {
-	if l.mistake == plainDelete {
-		deleted, err := l.nodes[node].Del(ctx, l.name).Result()
-		return deleted == 1, err
+	n := l.nodes[node]
+	switch {
+	case l.mistake == plainDelete:
+		return n.do(ctx, "DEL", l.name)
+	case l.variant == uncachedDelete:
+		if _, err := n.do(ctx, "EVALSHA", strings.Repeat("0", 40), "1", l.name, l.token); !strings.HasPrefix(err.Error(), "NOSCRIPT") {
+			return false, err
+		}
 	}
-	return l.nodes[node].Eval(ctx, deleteScript, []string{l.name}, l.token).Bool()
+	return n.do(ctx, "EVAL", deleteScript, "1", l.name, l.token)
 }
 
 func (l *textbookLock) Release(ctx context.Context) error {
@@ -220,23 +275,28 @@ func (l *textbookLock) Release(ctx context.Context) error {
 }
 
 func (l *textbookLock) Extend(ctx context.Context, ttl time.Duration) error {
-	if l.checksValidity && l.Remaining() <= 0 {
+	if l.variant == checksValidity && l.Remaining() <= 0 {
 		return errors.New("expired")
 	}
 
 	start := time.Now()
+	px := l.milliseconds(ttl, l.mistake == roundsDownInExtend)
 	v := l.askAll(ctx, func(ctx context.Context, node int) (bool, error) {
 		switch n := l.nodes[node]; l.mistake {
 		case overwritingExtension:
-			err := n.Set(ctx, l.name, l.token, ttl).Err()
-			return err == nil, err
+			return n.do(ctx, "SET", l.name, l.token, "PX", px)
 		case noTTL:
-			return n.Eval(ctx, checkScript, []string{l.name}, l.token).Bool()
+			return n.do(ctx, "EVAL", checkScript, "1", l.name, l.token)
+		case extendsBySeconds:
+			return n.do(ctx, "EVAL", strings.ReplaceAll(extendScript, "PEXPIRE", "EXPIRE"), "1", l.name, l.token, px)
 		default:
-			return n.Eval(ctx, extendScript, []string{l.name}, l.token, ttl.Milliseconds()).Bool()
+			return n.do(ctx, "EVAL", extendScript, "1", l.name, l.token, px)
 		}
 	})
 	if !l.isWon(v) {
+		if l.mistake == renewsAfterFailure {
+			l.until = l.deadline(start, ttl)
+		}
 		return errors.New("not extended")
 	}
 

@@ -154,7 +154,6 @@ func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
 
 func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T) {
 	reasons := map[string]string{
-		"two-down":      "no violation; nodes whose failure was not tested: 1-3",
 		"clock-step":    "two clients held the lock; the scenario breaks assumption A1 (clocks)",
 		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
 		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",

@@ -32,6 +32,15 @@ const partSuffix = ".part"
 // ErrNotOurs means that a folder has files that are not from a report.
 var ErrNotOurs = errors.New("it contains files that are not part of a chaos report; empty it or choose another folder")
 
+// A listError is an [ErrNotOurs] for a folder whose subfolders are reports.
+type listError struct{}
+
+func (listError) Unwrap() error { return ErrNotOurs }
+
+func (listError) Error() string {
+	return "it has the reports of several runs; choose one of its subfolders, or another folder"
+}
+
 // A Folder is the output directory of a report.
 type Folder struct{ path string }
 
@@ -153,6 +162,9 @@ func checkFolder(path string) error {
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) == ".xml" { // such as the file of -junit; no report replaces it
 			continue
+		}
+		if e.IsDir() && checkSummary(filepath.Join(path, e.Name(), SummaryFile)) == nil {
+			return listError{}
 		}
 		name := strings.TrimSuffix(e.Name(), partSuffix)
 		switch name {

@@ -24,11 +24,11 @@ func Names() (names []string) {
 }
 
 // Conformance returns the names of the scenarios that test the rules of Redlock, which the chaos
-// command runs for "-scenario conformance". A correct Redlock passes all of them, in about three
+// command runs for "-scenario conformance". A correct Redlock passes all of them, in about four
 // minutes.
 func Conformance() []string {
 	return []string{
-		"crashed-holder", "late-requests", "split-brain", "holder-cut-off",
-		"slow-replies", "lost-replies", "two-down", "minority-down",
+		"crashed-holder", "late-requests", "split-brain", "holder-cut-off", "restarted-client",
+		"slow-replies", "fractional-ttl", "lost-replies", "two-down", "minority-down",
 	}
 }

@@ -40,7 +40,7 @@ func forbiddenURLs(t *testing.T, count int) string {
 
 func TestConformanceStandsForItsScenariosThatFitTheBackend(t *testing.T) {
 	require.Equal(t, scenarios.Conformance(), checkedValues(t, "name", "-scenario", "Conformance"))
-	require.Equal(t, []string{"crashed-holder", "late-requests", "minority-down"},
+	require.Equal(t, []string{"crashed-holder", "late-requests", "fractional-ttl", "minority-down"},
 		checkedValues(t, "name", "-scenario", "conformance", "-backend", "urls", "-urls", forbiddenURLs(t, 3)))
 
 	status, out := chaos(t, "-scenario", "conformance", "-backend", "urls", "-urls", forbiddenURLs(t, 1))
@@ -59,6 +59,25 @@ func TestConformanceRefusesFlagsThatWouldChangeWhatItTests(t *testing.T) {
 func TestTheTTLFlagOnlyRaisesTheOwnTTLOfAShippedScenario(t *testing.T) {
 	require.Equal(t, []string{"4s", "15s"}, checkedValues(t, "ttl", "-scenario", "two-down,lost-replies", "-ttl", "4s"))
 	require.Equal(t, []string{"32s", "32s"}, checkedValues(t, "ttl", "-scenario", "two-down,lost-replies", "-ttl", "32s"))
+	require.Equal(t, []string{"32.9s"}, checkedValues(t, "ttl", "-scenario", "fractional-ttl", "-ttl", "32s"))
+}
+
+func TestACommandSkipsTheScenariosOfTheValidity(t *testing.T) {
+	names := checkedValues(t, "name", "-scenario", "conformance", "-command", "env")
+	require.ElementsMatch(t, scenarios.Conformance(), append(names, "slow-replies", "fractional-ttl"))
+}
+
+func TestConformanceEndsEarlyIfTheLockIsNeverGranted(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	status, out := chaos(t, "-scenario", "conformance", "-command", "false", "-ttl", "100ms", "-out", folder)
+	require.Equal(t, exitInconclusive, status, out)
+	require.Contains(t, out, "INCONCLUSIVE: the lock was never granted")
+	require.NotContains(t, out, "[2/")
+
+	status, out = chaos(t, "-scenario", "two-down", "-out", folder)
+	require.Equal(t, exitCannotRun, status, out)
+	require.Contains(t, out, "it has the reports of several runs")
 }
 
 // reportConformance reports a conformance run in which every scenario had the given checks and status.
@@ -74,7 +93,7 @@ func reportConformance(t *testing.T, status int, checks ...check.Outcome) (o out
 	m.out = &text
 	checks = append(checks, check.Outcome{Name: "activity", Status: check.Passed})
 	for i := range m.runs {
-		m.runs[i].result = &harness.Result{Checks: checks, History: &history.History{}}
+		m.runs[i].result = &harness.Result{Checks: checks, History: &history.History{Events: []history.Event{{Kind: history.Extended}}}}
 	}
 	o, err = m.reportRules(outcome{status: status, reason: "the scenarios' results", report: folder})
 	require.NoError(t, err)
@@ -116,7 +135,7 @@ func TestSoakOurClientAndRedlockRunFollowTheRules(t *testing.T) {
 			status, out := command(t, append(args, "-scenario", "conformance", "-out", t.TempDir())...)
 			requirePass(t, status, out)
 			require.Contains(t, out, want)
-			require.Contains(t, out, "[8/8] minority-down")
+			require.Contains(t, out, "] minority-down")
 		})
 	}
 }

@@ -26,7 +26,7 @@ type scenarioMode struct {
 
 	// Set by load.
 	runs    []scenarioRun
-	skipped []testCase // scenarios of a set that the backend cannot run
+	skipped []testCase // scenarios of a set that cannot run, or would test nothing
 	sets    []string   // the names of the sets in -scenario
 }
 
@@ -104,7 +104,7 @@ func (m *scenarioMode) add(file string) error {
 	}
 	// -ttl never shortens a TTL that a shipped scenario sets, because its recovery time would shrink too.
 	if m.given["ttl"] && (isFile(file) || m.ttl > s.TTL) {
-		s = s.WithTTL(m.ttl)
+		s = s.WithTTL(m.ttlFor(file, s))
 	}
 	if m.given["nodes"] {
 		if s.Require != "" && m.nodes != s.Nodes && !isFile(file) {
@@ -132,6 +132,15 @@ func (m *scenarioMode) add(file string) error {
 	}
 	m.runs = append(m.runs, r)
 	return nil
+}
+
+// ttlFor returns the TTL that -ttl gives a scenario. A shipped scenario keeps the fraction of a second in
+// its TTL, because that fraction is what it tests.
+func (m *scenarioMode) ttlFor(file string, s harness.Scenario) time.Duration {
+	if fraction := s.TTL % time.Second; fraction != 0 && !isFile(file) {
+		return m.ttl.Truncate(time.Second) + fraction
+	}
+	return m.ttl
 }
 
 func (m *scenarioMode) run(ctx context.Context) (outcome, error) {

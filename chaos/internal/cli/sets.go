@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/scenarios"
@@ -34,7 +35,7 @@ func setsWith(scenario string) []string {
 	})
 }
 
-// addSet adds the scenarios of a set, and skips those that the backend cannot run.
+// addSet adds the scenarios of a set, and skips those that the backend cannot run or that do not apply.
 func (m *scenarioMode) addSet(set string) error {
 	if fixed := m.givenAmong("nodes", "clients", "duration"); set == setConformance && len(fixed) > 0 {
 		return fmt.Errorf("-%s does not apply to conformance, because each of its scenarios needs its own nodes, clients and duration", fixed[0])
@@ -42,6 +43,11 @@ func (m *scenarioMode) addSet(set string) error {
 
 	m.sets = append(m.sets, set)
 	for _, name := range scenarioSets[set] {
+		if m.given["command"] && slices.Contains(rules.Validity.Scenarios(), name) {
+			m.skipped = append(m.skipped, skippedScenario(name, "a command reports no validity, but a -driver can"))
+			continue
+		}
+
 		// The table of the rules says what was not tested, so it can do without some scenarios.
 		switch err := m.add(name); {
 		case errors.Is(err, cluster.ErrCannot), err != nil && set == setConformance && m.lacksServers(name):
@@ -55,6 +61,10 @@ func (m *scenarioMode) addSet(set string) error {
 		return fmt.Errorf("no scenario of %s can run: %s", set, m.skipped[0].skipped)
 	}
 	return nil
+}
+
+func skippedScenario(name, why string) testCase {
+	return testCase{name: name, skipped: "scenario " + name + ": " + why}
 }
 
 // lacksServers reports whether a shipped scenario has more nodes than the user has given URLs.
@@ -75,6 +85,13 @@ func (m *scenarioMode) isInSet(r *scenarioRun) bool {
 	return slices.ContainsFunc(m.sets, func(set string) bool { return slices.Contains(scenarioSets[set], r.file) })
 }
 
+// isNeverGranted reports whether the first scenario belongs to a set, and has run without any grant. The
+// other scenarios of the set would only repeat its advice.
+func (m *scenarioMode) isNeverGranted() bool {
+	first := &m.runs[0]
+	return m.isInSet(first) && first.result != nil && len(first.result.History.Intervals().Beliefs) == 0
+}
+
 // runList runs the scenarios in order, and writes an index page for all of them. It stops at the
 // first scenario that cannot run, unless the backend lacks a fault of a scenario in a set.
 func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
@@ -92,9 +109,16 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	)
 	for i := range m.runs {
 		r := &m.runs[i]
+		if m.isNeverGranted() && m.isInSet(r) {
+			skipped := skippedScenario(r.name, "the lock was never granted in "+m.runs[0].name)
+			m.skipped = append(m.skipped, skipped)
+			cases = append(cases, skipped)
+			continue
+		}
+
 		o, err := m.runListed(ctx, i)
 		if errors.Is(err, cluster.ErrCannot) && m.isInSet(r) { // such as a clock fault without a C compiler
-			skipped := testCase{name: r.name, skipped: "scenario " + r.name + ": " + err.Error()}
+			skipped := skippedScenario(r.name, err.Error())
 			m.say("Skipping %s\n", skipped.skipped)
 			m.skipped, cases = append(m.skipped, skipped), append(cases, skipped)
 			continue
@@ -116,6 +140,9 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	}
 	if worst.status != exitPass {
 		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
+	}
+	if m.isNeverGranted() {
+		worst.reason = "the lock was never granted; " + worst.reason
 	}
 	if slices.Contains(m.sets, setConformance) {
 		return m.reportRules(worst)

@@ -57,13 +57,14 @@ func (t *Transcript) Inspect(nodes int, read ReadFunc) {
 // A leftover is a value of a key that stayed on some nodes while nobody held the lock.
 type leftover struct {
 	storedKey
-	nodes    []int
-	found    time.Duration
-	set      *command      // the first command that stored the value on one of the nodes
-	call     *history.Call // the acquisition during which set was sent, or nil
-	followed []*command    // the last command with the value, for each node that got one after storing it
-	isCutOff bool          // the harness cancelled the call while it was still waiting for that attempt
-	unheard  bool          // no reply to the commands that stored the value reached the client
+	nodes     []int
+	found     time.Duration
+	set       *command      // the first command that stored the value on one of the nodes
+	call      *history.Call // the acquisition during which set was sent, or nil
+	extension *command      // the last command that ran on the value before it was found, other than set; or nil
+	followed  []*command    // the last command with the value, for each node that got one after storing it
+	isCutOff  bool          // the harness cancelled the call while it was still waiting for that attempt
+	unheard   bool          // no reply to the commands that stored the value reached the client
 }
 
 // leftovers returns the leftovers of the last inspection during the wait that found any, starting with
@@ -113,6 +114,9 @@ func (v *violation) trace(l *leftover) {
 		switch first := stored[c.node]; {
 		case first != nil && !first.repeats(c):
 			later[c.node] = c
+			if c.executed && !c.failed && c.at <= l.found && c.label() != first.label() && slices.Contains(l.nodes, c.node) {
+				l.extension = c
+			}
 		case c.sent <= l.found: // a client that reuses its value repeats the command
 			stored[c.node] = c
 			delete(later, c.node)
@@ -195,7 +199,7 @@ func (v *violation) isBlockedBy(all []*leftover) bool {
 
 // brokenRule returns the rule that a leftover breaks, or "" if it does not prove a mistake.
 func (v *violation) brokenRule(l *leftover) rules.Rule {
-	if l.ttl < 0 {
+	if l.ttl < 0 || l.isOverextended(v.MaxTTL) {
 		return rules.Expiry
 	}
 
@@ -207,10 +211,29 @@ func (v *violation) brokenRule(l *leftover) rules.Rule {
 		return f.Meets(origin) && isOnPath && !isHarmless
 	})
 	// A call that was cut off may lack a timeout instead of a rollback.
-	if l.isOfFailedCall() && !l.isCutOff && l.lastCommand() == nil && !canHideRollback {
+	if l.isOfFailedCall() && !l.isCutOff && l.lastCommand() == nil && !canHideRollback && !v.lostNeededReply(l) {
 		return rules.Rollback
 	}
 	return ""
+}
+
+// isOverextended reports whether an extension gave the leftover a far longer TTL than the given one. A lock
+// may add a margin to its TTL, and round the result up.
+func (l *leftover) isOverextended(ttl time.Duration) bool {
+	return l.extension != nil && l.ttl > 2*ttl+time.Second
+}
+
+// lostNeededReply reports whether a fault dropped a reply that the client may have needed before it could
+// delete the leftover, such as NOSCRIPT or the reply to a WATCH. A script that ran needs no reply.
+func (v *violation) lostNeededReply(l *leftover) bool {
+	after := history.Span{From: l.set.sent, To: v.origin(l).To}
+	for _, c := range v.transcript.sentByLocked(l.set.client, after) {
+		isFollowUp := c.label() != l.set.label() && slices.Contains(l.nodes, c.node)
+		if isFollowUp && c.fault == proxy.DropReply && (c.script == nil || c.failed) {
+			return true
+		}
+	}
+	return false
 }
 
 // neverRollsBackLocked reports whether the replies to some acquisitions were lost, and the next command
@@ -258,11 +281,14 @@ func (l *leftover) describe(ttl time.Duration) string {
 	for _, c := range l.followed {
 		others = append(others, c.node)
 	}
+	outlasts := "The key outlasts the scenario's TTL of " + words.Length(ttl) + ", which the lock must use."
 	switch last := l.lastCommand(); {
 	case l.ttl < 0:
 		return text + "."
+	case l.isOverextended(ttl):
+		return text + fmt.Sprintf(", and then sent %q. %s", l.extension, outlasts)
 	case last == nil && !l.isOfFailedCall() && l.found-l.set.at+l.ttl > ttl*3/2:
-		return text + ". The key outlasts the scenario's TTL of " + words.Length(ttl) + ", which the lock must use."
+		return text + ". " + outlasts
 	case last != nil:
 		return text + fmt.Sprintf(". The last command with its value was %s, and node %d replied %q.", last.label(), last.node, last.reply)
 	case len(others) > 0:

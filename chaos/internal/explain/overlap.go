@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -23,13 +25,46 @@ type overlap struct {
 // prefers the causes that it can prove, and names a rule only for those.
 func (o *overlap) cause() rules.Breach {
 	for _, find := range []func() rules.Breach{
-		o.overstatedValidity, o.lateExtension, o.smallQuorum, o.unfinishedExtension, o.lateCall, o.uncheckedWrite,
+		o.renewedByFailure, o.overstatedValidity, o.roundedTTL, o.sharedValue,
+		o.lateExtension, o.smallQuorum, o.unfinishedExtension, o.lateCall, o.uncheckedWrite,
 	} {
 		if b := find(); b.Evidence != "" {
 			return b
 		}
 	}
 	return rules.Breach{Evidence: o.timing()}
+}
+
+// renewedByFailure applies if either hold rests on a validity that grew in a failed extension.
+func (o *overlap) renewedByFailure() rules.Breach {
+	for _, hold := range []*history.Belief{o.second, o.first} {
+		_, success := o.lastSuccess(hold)
+		failure := o.lastCall(func(e *history.Event) bool {
+			return e.Kind == history.Extended && e.Token == hold.Token && success.To < e.At && e.At <= o.To
+		})
+		if failure == nil {
+			continue
+		}
+
+		// Two reports of the same validity differ a little, because each takes time to arrive.
+		before, after := o.claimedUntil(hold, failure.Called), o.claimedUntil(hold, o.To)
+		if after-before > o.MaxTTL/10 {
+			text := fmt.Sprintf("%s's Extend failed, but its library then claimed a new validity of %s.",
+				history.Owner(hold.Client), milliseconds(after-failure.At))
+			return rules.Breach{Rule: rules.Validity, Evidence: text + o.sentIn(failure)}
+		}
+	}
+	return rules.Breach{}
+}
+
+// claimedUntil returns the latest end of a validity that the holder had reported by the given time.
+func (o *overlap) claimedUntil(hold *history.Belief, by time.Duration) (until time.Duration) {
+	for i := range o.Events {
+		if e := &o.Events[i]; e.Kind == history.Holds && e.Token == hold.Token && e.At <= by && e.Until > e.At {
+			until = max(until, e.Until)
+		}
+	}
+	return until
 }
 
 // overstatedValidity applies if the first holder still claimed the lock after its keys had expired.
@@ -41,6 +76,53 @@ func (o *overlap) overstatedValidity() rules.Breach {
 		}
 	}
 	return rules.Breach{}
+}
+
+// roundedTTL applies if the first holder sent only the whole seconds of its TTL, and those have passed.
+func (o *overlap) roundedTTL() rules.Breach {
+	whole := o.MaxTTL.Truncate(time.Second)
+	name, call := o.lastSuccess(o.first)
+	if whole == 0 || whole == o.MaxTTL || o.To-call.From < whole*9/10 {
+		return rules.Breach{}
+	}
+
+	has := func(c *command, number int64) bool { return c.hasArgument(strconv.FormatInt(number, 10)) }
+	for _, c := range o.transcript.sentByLocked(o.first.Client, call) {
+		hasWhole := has(c, int64(whole.Seconds())) || has(c, whole.Milliseconds())
+		if hasWhole && !has(c, o.MaxTTL.Milliseconds()) {
+			text := fmt.Sprintf("%s's %s rounded the TTL of %s down to %s: it sent %q. %s acquired the lock when those keys had expired, while %[1]s still claimed it.",
+				history.Owner(o.first.Client), name, milliseconds(o.MaxTTL), words.Length(whole), c, history.Owner(o.second.Client))
+			return rules.Breach{Rule: rules.Validity, Evidence: text}
+		}
+	}
+	return rules.Breach{}
+}
+
+// sharedValue applies if two clients acquired the lock with the same arguments, so that no node can tell
+// their keys apart.
+func (o *overlap) sharedValue() rules.Breach {
+	acquisition := func(hold *history.Belief) []*command {
+		return o.transcript.sentByLocked(hold.Client, history.Span{From: hold.Asked, To: hold.From})
+	}
+	first, second := acquisition(o.first), acquisition(o.second)
+	if o.first.Client == o.second.Client || !hasOnlyArgumentsOf(first, second) && !hasOnlyArgumentsOf(second, first) {
+		return rules.Breach{}
+	}
+
+	text := fmt.Sprintf("%s and %s acquired the lock with the same value: %q. Without a unique token, a client's release or rollback deletes the holder's keys.",
+		history.Owner(o.first.Client), history.Owner(o.second.Client), first[0])
+	return rules.Breach{Rule: rules.Ownership, Evidence: text}
+}
+
+// hasOnlyArgumentsOf reports whether there are commands, and each has the arguments of one of the others.
+func hasOnlyArgumentsOf(commands, others []*command) bool {
+	for _, c := range commands {
+		isShortened := strings.Contains(c.args, "...") // the omitted part may differ
+		if isShortened || !slices.ContainsFunc(others, func(other *command) bool { return other.args == c.args }) {
+			return false
+		}
+	}
+	return len(commands) > 0
 }
 
 // lateExtension applies if the second hold began with an extension instead of an acquisition.

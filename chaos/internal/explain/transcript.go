@@ -135,6 +135,11 @@ func (t *Transcript) sentLocked(s history.Span) []*command {
 	return t.commands[first:max(first, end)]
 }
 
+// sentByLocked returns the commands that one client sent during s.
+func (t *Transcript) sentByLocked(client int, s history.Span) []*command {
+	return slices.DeleteFunc(slices.Clone(t.sentLocked(s)), func(c *command) bool { return c.client != client })
+}
+
 // parseLocked returns the request for a command, and notes any script in it.
 func (t *Transcript) parseLocked(args []string) *request {
 	r := &request{name: strings.ToUpper(t.argumentText(args[0]))}

@@ -54,7 +54,12 @@ func (v votes) String() string {
 
 // isSetNX reports whether the command sets a key only if the key does not exist.
 func (c *command) isSetNX() bool {
-	return c.name == "SETNX" || c.name == "SET" && slices.Contains(strings.Fields(strings.ToUpper(c.args)), "NX")
+	return c.name == "SETNX" || c.name == "SET" && c.hasOption("NX")
+}
+
+// hasOption reports whether the command has the option, which must be given in upper case.
+func (c *command) hasOption(option string) bool {
+	return slices.Contains(strings.Fields(strings.ToUpper(c.args)), option)
 }
 
 // didSet reports whether the command is a SET NX that has set its key.

@@ -25,6 +25,8 @@ type Wait struct {
 
 	// DuringOutage is set if a minority of the nodes had a fault. Otherwise all faults were over.
 	DuringOutage bool
+
+	Stalls []history.Span // of the machine
 }
 
 // A Blockage explains a [Wait].
@@ -33,8 +35,18 @@ type Blockage struct {
 	Breach      rules.Breach
 
 	// MissedDelete is set if the keys that blocked the lock may be those of deletes that timed out. It is
-	// not set if the keys have no TTL, or if the lock never sends such deletes.
+	// not set if the keys do not expire, or if the lock never sends such deletes.
 	MissedDelete bool
+
+	// LostReply is set if the lock was blocked only because a fault dropped a reply that a delete needed.
+	LostReply bool
+
+	// Overextended is set if an extension gave the keys a far longer TTL than that of the scenario.
+	Overextended bool
+
+	// LeftAt is when the last of the keys that blocked the lock should have been deleted. It is zero if no
+	// keys blocked the lock.
+	LeftAt time.Duration
 }
 
 // Explain says why nobody got the lock. The run must be over.
@@ -105,7 +117,15 @@ func (v *violation) blameLeftovers(all []*leftover) (b Blockage, text string) {
 	b.Breach = rules.Breach{Rule: v.brokenRule(l), Evidence: l.describe(v.MaxTTL)}
 	v.Span, v.clients = v.origin(l), []int{l.set.client}
 	v.title = "the key stays on " + nodeList(l.nodes)
-	b.MissedDelete = l.ttl >= 0 && !v.transcript.neverRollsBackLocked(l.set.label())
+
+	for _, other := range all {
+		b.LeftAt = max(b.LeftAt, v.origin(other).To)
+	}
+	b.Overextended = l.isOverextended(v.MaxTTL)
+	if b.Breach.Rule != rules.Expiry {
+		b.MissedDelete = !v.transcript.neverRollsBackLocked(l.set.label())
+		b.LostReply = !v.isBlockedBy(slices.DeleteFunc(slices.Clone(all), v.lostNeededReply))
+	}
 	return b, " Leftover keys blocked the lock." + v.describeLeftovers(all)
 }
 
@@ -154,7 +174,8 @@ func (v *violation) dependentAttempt(call history.Call, w Wait, healthy []int) s
 	case len(granting) >= v.Quorum && isSlow:
 		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt went on for %s.%s",
 			client, nodeList(granting), v.Nodes, took, v.timeoutAdvice())
-	case len(granting) >= v.Quorum && call.Outcome == history.Refused:
+	// During a stall, the replies of a majority can miss the lock's node timeout.
+	case len(granting) >= v.Quorum && call.Outcome == history.Refused && !slices.ContainsFunc(w.Stalls, call.Meets):
 		return fmt.Sprintf("%s set its key on %s, a majority of the %d nodes, but its attempt failed.", client, nodeList(granting), v.Nodes)
 	case len(asked) < v.Quorum && isSlow:
 		return fmt.Sprintf("%s's attempt went on for %s without asking %s, which had no fault. It should ask all nodes at once.%s",

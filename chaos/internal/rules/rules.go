@@ -7,6 +7,7 @@
 package rules
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/check"
@@ -44,21 +45,28 @@ type test struct {
 	rule      Rule
 	scenarios []string
 
-	// check names the check of the harness that must pass in each scenario, or is empty. Every test
-	// also requires that no holds overlap before the scenario's end.
+	// optional names a scenario among those without which the rule still counts as tested, because some
+	// backends cannot run it.
+	optional string
+
+	// check names the check of the harness that must pass in each scenario that has it, or is empty. Every
+	// test also requires that no holds overlap before the scenario's end.
 	check string
 
 	// rivals lists all other rules whose breach can fail the check. If it is empty, the check has
 	// causes that no rule covers, and only evidence can fail the rule.
 	rivals []Rule
 
-	needsAllNodes bool   // the scenarios test nothing if the lock ignores some nodes
-	passed        string // what a pass shows
+	needsAllNodes  bool   // the scenarios test nothing if the lock ignores some nodes
+	needsExpiry    bool   // the lock must also expire in the expiry check
+	needsExtension bool   // only a part of the rule is tested if the lock never extends
+	passed         string // what a pass shows
 }
 
 var tests = []test{
 	{
-		rule: Majority, scenarios: []string{"split-brain", "holder-cut-off"}, needsAllNodes: true,
+		rule: Majority, scenarios: []string{"split-brain", "holder-cut-off", "restarted-client"},
+		optional: "restarted-client", needsAllNodes: true,
 		passed: "no overlap while a client or a holder reached only two of five nodes",
 	},
 	{
@@ -66,19 +74,24 @@ var tests = []test{
 		passed: "granted while two of five nodes were down, and while each of three hung or was down",
 	},
 	{
-		rule: Validity, scenarios: []string{"slow-replies"}, check: "validity",
-		passed: "no claim was too long, with delayed replies and clocks that run 1% fast",
+		rule: Validity, scenarios: []string{"slow-replies", "fractional-ttl"}, check: "validity",
+		passed: "no claim was too long, with delayed replies, clocks that run 1% fast and a fractional TTL",
 	},
 	{
 		rule: Rollback, scenarios: []string{"lost-replies"}, check: "recovery",
 		passed: "attempts whose replies were lost did not block the lock",
 	},
 	{
-		rule: Ownership, scenarios: []string{"crashed-holder", "late-requests"}, check: "expiry",
+		rule: Ownership, scenarios: []string{"crashed-holder", "late-requests"}, check: "expiry", needsExtension: true,
 		passed: "late calls and late requests did not affect the next holder",
 	},
 	{
-		rule: Expiry, scenarios: []string{"crashed-holder"}, check: "recovery", rivals: []Rule{Rollback},
+		rule: Expiry, scenarios: []string{"crashed-holder"}, check: "recovery", rivals: []Rule{Rollback}, needsExpiry: true,
 		passed: "the lock was granted again after its holder had crashed",
 	},
+}
+
+// Scenarios returns the conformance scenarios that test the rule.
+func (r Rule) Scenarios() []string {
+	return tests[slices.IndexFunc(tests, func(t test) bool { return t.rule == r })].scenarios
 }

@@ -54,12 +54,16 @@ func Judge(runs []Run) (rows []Row) {
 // scenarios, or a pass.
 func (t test) judge(runs []Run) Row {
 	var own []Run
+	var names []string
 	for _, name := range t.scenarios {
 		run := Run{Scenario: name, Skipped: name + " did not run"}
 		if i := slices.IndexFunc(runs, func(r Run) bool { return r.Scenario == name }); i >= 0 {
 			run = runs[i]
 		}
-		own = append(own, run)
+		if run.Skipped == "" || name != t.optional {
+			own = append(own, run)
+			names = append(names, name)
+		}
 	}
 
 	for _, run := range slices.Concat(own, runs) {
@@ -77,7 +81,11 @@ func (t test) judge(runs []Run) Row {
 			return results[i]
 		}
 	}
-	return Row{Rule: t.rule, Status: check.Passed, Detail: t.passed, Scenarios: t.scenarios}
+
+	if t.needsExtension && !slices.ContainsFunc(runs, func(r Run) bool { return r.hasExtension() }) {
+		return Row{Rule: t.rule, Status: check.Skipped, Detail: "late releases did not affect the next holder, but no extension was seen", Scenarios: names}
+	}
+	return Row{Rule: t.rule, Status: check.Passed, Detail: t.passed, Scenarios: names}
 }
 
 // judgeRun returns the result of one of the test's scenarios, given that no run has evidence against
@@ -97,14 +105,14 @@ func (t test) judgeRun(run Run, all []Run) Row {
 		}
 	}
 
-	h, own, activity := run.History, run.outcome(t.check), run.outcome("activity")
+	h, own, activity := run.History, t.decidingCheck(run), run.outcome("activity")
 	switch {
 	case run.overlapsDuringFaults(): // a lock that is not exclusive passes the other checks too easily
 		return row(check.Inconclusive, "two clients held the lock"+unattributed)
 	case own.Status == check.Failed && t.rivalsPass(all):
 		return row(check.Failed, own.Detail)
 	case own.Status == check.Failed:
-		return row(check.Inconclusive, "the check "+words.Quoted(t.check)+" failed"+unattributed)
+		return row(check.Inconclusive, "the check "+words.Quoted(own.Name)+" failed"+unattributed)
 	case own.Status == check.Inconclusive:
 		return row(check.Inconclusive, own.Detail)
 	case t.needsAllNodes && len(h.UnusedNodes) > 0:
@@ -115,6 +123,21 @@ func (t test) judgeRun(run Run, all []Run) Row {
 		return row(check.Inconclusive, activity.Detail)
 	}
 	return row(check.Passed, t.passed)
+}
+
+// decidingCheck returns the result of the check that decides the rule in a run.
+func (t test) decidingCheck(run Run) check.Outcome {
+	own, expiry := run.outcome(t.check), run.outcome("expiry")
+	if !t.needsExpiry || own.Status != check.Passed {
+		return own
+	}
+
+	// The expiry check also fails if holds overlap, which is no sign of a lock that lasts too long.
+	isDoubtful := expiry.Status == check.Failed || expiry.Status == check.Inconclusive
+	if isDoubtful && check.Overlaps(run.History).Count == 0 {
+		return expiry
+	}
+	return own
 }
 
 // rivalsPass reports whether every other explanation for a failure of the test's check was ruled out.
@@ -140,6 +163,26 @@ func (r *Run) outcome(name string) check.Outcome {
 func (r *Run) overlapsDuringFaults() bool {
 	end := r.History.Intervals().Healed
 	return slices.ContainsFunc(check.Overlaps(r.History).List, func(f check.Finding) bool { return f.From < end })
+}
+
+// hasExtension reports whether a lock was extended. A command extends its lock without a recorded call, so
+// a hold also counts if it kept the other clients out for much longer than the TTL.
+func (r *Run) hasExtension() bool {
+	if r.History == nil {
+		return false
+	}
+	if slices.ContainsFunc(r.History.Events, func(e history.Event) bool { return e.Kind == history.Extended && e.Class == history.OK }) {
+		return true
+	}
+
+	holds := r.History.Intervals().Beliefs
+	for i := 1; i < len(holds); i++ {
+		hold, next := holds[i-1], holds[i]
+		if min(hold.To, next.From)-hold.From > r.History.MaxTTL*3/2 {
+			return true
+		}
+	}
+	return false
 }
 
 // WriteText writes the rows as a table for a terminal.

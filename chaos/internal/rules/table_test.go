@@ -23,8 +23,8 @@ type results []Run
 func passing() (all results) {
 	for _, name := range scenarios.Conformance() {
 		run := Run{Scenario: name, History: &history.History{
-			Header: history.Header{Nodes: 5},
-			Events: []history.Event{{At: 10 * time.Second, Kind: history.Healed}},
+			Header: history.Header{Nodes: 5, MaxTTL: 2 * time.Second},
+			Events: []history.Event{{Kind: history.Extended}, {At: 10 * time.Second, Kind: history.Healed}},
 		}}
 		for _, name := range []string{"recovery", "activity", "expiry", "availability", "validity"} {
 			run.Checks = append(run.Checks, check.Outcome{Name: name, Status: check.Passed})
@@ -48,6 +48,12 @@ func (all results) overlapAt(scenario string, at time.Duration) {
 	h := all.of(scenario).History
 	for client := 1; client <= 2; client++ {
 		h.Events = append(h.Events, history.Event{At: at, Kind: history.Holds, Client: client, Token: "a", Until: at + time.Second})
+	}
+}
+
+func (all results) removeExtensions() {
+	for _, run := range all {
+		run.History.Events = slices.DeleteFunc(run.History.Events, func(e history.Event) bool { return e.Kind == history.Extended })
 	}
 }
 
@@ -110,6 +116,39 @@ func TestARuleFailsOnlyIfNoOtherCauseRemains(t *testing.T) {
 			name:   "a skipped scenario",
 			change: func(all results) { *all.of("two-down") = Run{Scenario: "two-down", Skipped: "it needs 5 nodes"} },
 			want:   map[Rule]check.Status{Minority: check.Skipped},
+		},
+		{
+			name:   "a backend that cannot kill nodes while a client restarts",
+			change: func(all results) { *all.of("restarted-client") = Run{Scenario: "restarted-client", Skipped: "no kill"} },
+		},
+		{
+			name:   "a lock that does not expire after an extension",
+			change: func(all results) { all.set("crashed-holder", "expiry", check.Failed) },
+			want:   map[Rule]check.Status{Ownership: check.Inconclusive, Expiry: check.Failed},
+		},
+		{
+			name: "a lock that expires, but overlaps in the expiry check",
+			change: func(all results) {
+				all.set("crashed-holder", "expiry", check.Failed)
+				all.overlapAt("crashed-holder", 11*time.Second)
+			},
+			want: map[Rule]check.Status{Ownership: check.Inconclusive},
+		},
+		{
+			name:   "a lock that never extends",
+			change: results.removeExtensions,
+			want:   map[Rule]check.Status{Ownership: check.Skipped},
+		},
+		{
+			name: "a command that keeps its lock beyond the TTL",
+			change: func(all results) {
+				all.removeExtensions()
+				h := all.of("holder-cut-off").History
+				h.Events = append(h.Events,
+					history.Event{Kind: history.Holds, Client: 1, Until: 4 * time.Second},
+					history.Event{Kind: history.Holds, Client: 2, At: 5 * time.Second, Until: 6 * time.Second},
+				)
+			},
 		},
 		{
 			name:   "a lock on one node",

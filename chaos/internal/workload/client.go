@@ -42,12 +42,27 @@ func (r *run) connect(ctx context.Context, number int) (err error) {
 	c := &client{run: r, number: number, fastest: r.Recovery}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	if c.locker, err = r.Connect(c.ctx, number); err != nil {
+		c.cancel()
 		return fmt.Errorf("connecting client %d: %w", number, err)
 	}
 	c.close = sync.OnceFunc(func() { _ = c.locker.Close() }) // errors are expected after faults
 	c.command, _ = c.locker.(*Command)
 	r.clients[number-1].Store(c)
 	return nil
+}
+
+// restart replaces a client that has crashed. A lock may refuse to start while nodes are down, so restart
+// retries like a service manager, until the recovery time after the faults has passed.
+func (r *run) restart(ctx context.Context, number int) error {
+	for {
+		err := r.connect(ctx, number)
+		if err == nil || r.Log.Now() > r.faultsEnd+r.Recovery {
+			return err
+		}
+		if err := inject.Sleep(ctx, r.ttl/4); err != nil {
+			return err
+		}
+	}
 }
 
 // work acquires, holds and releases the lock until the run is over.
@@ -162,9 +177,11 @@ func (c *client) waitWhilePaused() {
 	}
 }
 
-// signal applies a client fault to the command, if it is running.
-func (c *client) signal(fault string) {
-	if c.command.signal(faultSignals[fault]) {
-		c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: fault, Text: "its processes were signalled"})
+// signal applies a client fault to the command, and reports whether the command was running.
+func (c *client) signal(fault string) bool {
+	if !c.command.signal(faultSignals[fault]) {
+		return false
 	}
+	c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: fault, Text: "its processes were signalled"})
+	return true
 }

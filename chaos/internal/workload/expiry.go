@@ -14,7 +14,7 @@ import (
 // its lock once and keeps it until the second client acquires it. This detects a lock that
 // overstates its validity. The first client then extends and releases the expired lock, and tries
 // to acquire it again. This detects calls that modify another holder's key. If the first client is
-// an external command, it is stopped with a signal instead, so that it cannot extend its lock.
+// an external command, it is stopped with a signal, so that it cannot extend its lock again.
 //
 // Any resulting overlaps are recorded in the history. The returned status covers only whether the
 // lock expired and whether the test completed.
@@ -27,6 +27,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	}
 	if first.job != nil {
 		first.check()
+		_ = inject.Sleep(ctx, r.ttl*3/5) // most commands extend their lock within half of the TTL
 		first.job.stop()
 		one.record(history.Event{Kind: history.Stall})
 	} else if inject.Sleep(ctx, r.ttl/4) == nil {
@@ -52,11 +53,9 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	switch {
 	case second == nil && stillHeld:
 		return check.Skipped, "the holder kept the lock beyond its TTL"
-	case second == nil && first.job != nil: // a command reports no validity, so this is no failure
-		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
 	case second == nil:
 		r.result.ExpiryWait = history.Span{From: waited - r.Recovery, To: waited}
-		return check.Failed, "no grant within " + words.Length(r.Recovery) + " after the holder's validity ended"
+		return first.notExpired()
 	}
 	defer second.release()
 	if !one.challenge(second) {
@@ -64,6 +63,15 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		return check.Inconclusive, "the lock is too slow to test a late release"
 	}
 	return check.Passed, "the lock expired, and its late release was tested"
+}
+
+// notExpired returns the result for a lock that nobody could acquire after its TTL. That is a failure only
+// if the holder has reported the end of its validity.
+func (h *hold) notExpired() (_ check.Status, detail string) {
+	if h.job != nil {
+		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
+	}
+	return check.Failed, "no grant within " + words.Length(h.Recovery) + " after the holder's validity ended"
 }
 
 // try makes one attempt and then sleeps briefly. The sleep limits the rate of repeated attempts,

@@ -66,6 +66,8 @@ type run struct {
 	store *resource.Store
 	fail  context.CancelCauseFunc
 
+	faultsEnd time.Duration // the planned end of the faults on the log's clock; set before the workers start
+
 	clients   []atomic.Pointer[client] // indexed by client number - 1; a crash replaces the client
 	replace   chan struct{}            // a semaphore, held while a client is being replaced
 	result    Result                   // complete when the workers have returned
@@ -129,6 +131,7 @@ func withClients(ctx context.Context, config Config, f func(*run, context.Contex
 }
 
 func (r *run) run(ctx context.Context) error {
+	r.faultsEnd = r.Log.Now() + r.Plan.Length
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
@@ -220,12 +223,12 @@ func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), 
 		return c.pause(), nil
 	}
 	if c.command != nil {
-		c.signal(s.Fault)
+		r.until(ctx, r.Recovery, func() bool { return c.signal(s.Fault) }) // no process runs between two attempts
 		return func() {}, nil
 	}
 	c.crash()
 	r.closers.Go(c.close)
-	if err := r.connect(ctx, target); err != nil {
+	if err := r.restart(ctx, target); err != nil {
 		return nil, err
 	}
 	r.Log.Add(history.Event{Kind: history.Seen, Client: target, Fault: s.Fault, Text: "its Locker was closed"})

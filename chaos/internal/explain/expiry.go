@@ -1,0 +1,67 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/report"
+)
+
+// SeparateExpiry looks for a lock that creates its key in one command and sets the TTL in another. It
+// returns the span between two such commands. The explanation is nil if the lock does not do that. The
+// run must be over.
+func SeparateExpiry(run *history.Intervals, t *Transcript) (history.Span, *report.Explanation, rules.Breach) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	set, expire := t.separateExpiryLocked()
+	if set == nil {
+		return history.Span{}, nil, rules.Breach{}
+	}
+
+	text := fmt.Sprintf("%s created the key %q with %s, and set its TTL in a separate %s. "+
+		"A crash between the two commands leaves a key that does not expire. Use SET with NX and PX, a script or a transaction.",
+		history.Owner(set.client), set.key, set.label(), expire.label())
+	v := &violation{Intervals: run, transcript: t, clients: []int{set.client}, title: "the key had no TTL until now"}
+	v.Span = history.Span{From: set.sent, To: expire.at}
+	return v.Span, v.explanation(text), rules.Breach{Rule: rules.Expiry, Evidence: text}
+}
+
+// separateExpiryLocked returns a command that created the lock's key without a TTL, and the command that
+// then set the TTL, or else nil. A command in a transaction never matches, because its reply is QUEUED.
+func (t *Transcript) separateExpiryLocked() (set, expire *command) {
+	type place struct {
+		node int
+		key  string
+	}
+	wasRefused := map[place]bool{}
+	created := map[place]*command{}
+
+	for _, c := range t.commands {
+		p := place{node: c.node, key: c.key}
+		switch {
+		case c.isSetNX() && c.executed && !c.didSet():
+			wasRefused[p] = true
+		// Clients contend for the lock's key, and create it again and again. That is not true of other
+		// data, such as a counter or the holder's name.
+		case c.didSet() && wasRefused[p] && !c.setsTTL():
+			created[p] = c
+		case c.isExpire() && created[p] != nil && created[p].client == c.client:
+			return created[p], c
+		}
+	}
+	return nil, nil
+}
+
+// setsTTL reports whether a SET has an option that sets a TTL.
+func (c *command) setsTTL() bool {
+	return slices.ContainsFunc([]string{"EX", "PX", "EXAT", "PXAT"}, c.hasOption)
+}
+
+// isExpire reports whether the command is EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT.
+func (c *command) isExpire() bool {
+	return strings.HasSuffix(strings.TrimSuffix(c.name, "AT"), "EXPIRE")
+}
