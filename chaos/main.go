@@ -3,6 +3,7 @@
 //	go run ./chaos                                  the default run, in about a minute
 //	go run ./chaos -scenario FILE                   your own fault schedule
 //	go run ./chaos -scenario FILE -command CMD      the same, for a lock wrapper in any language
+//	go run ./chaos -scenario FILE -driver CMD       the same, for a library in any language
 //	go run ./chaos -scenario conformance            a result for each rule of Redlock
 //	go run ./chaos -list                            scenarios, faults and plans
 //	go run ./chaos -matrix                          each assumption, kept and broken

@@ -56,8 +56,8 @@ type checker struct {
 	grants     []time.Duration
 	outages    []liveness.Outage
 	stalls     []history.Span
-	isCommand  bool
-	claims     []explain.Claim // nil for a command
+	work       workload.Result
+	claims     []explain.Claim // nil if the lock reports no validity
 
 	findings    []check.Finding
 	overlaps    int
@@ -76,8 +76,8 @@ func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
 	c := &checker{Intervals: h.Intervals(), scenario: s, plan: p, speed: rec.speed, transcript: rec.transcript}
-	c.stalls, c.isCommand = rec.stalls, rec.work.IsCommand
-	if !c.isCommand {
+	c.stalls, c.work = rec.stalls, rec.work
+	if !c.work.IsCommand && !c.work.AssumesValidity {
 		c.claims = explain.Claims(c.Intervals, c.transcript, s.clockRate())
 	}
 
@@ -166,7 +166,8 @@ func (c *checker) recovery() check.Outcome {
 	return c.blocked(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"), wait, blockage)
 }
 
-func (c *checker) expiry(work workload.Result) check.Outcome {
+func (c *checker) expiry() check.Outcome {
+	work := &c.work
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.At > work.ExpiryStart })
 	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
 		return expiry.is(check.Failed, "holds overlapped without a fault: the lock is not exclusive, ends too early, or lets a late extension or release affect the next holder")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/internal/launch"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
@@ -202,15 +202,10 @@ func (c *Cluster) unusedNodes() (unused []int) {
 func (c *Cluster) passwords() (all []string) {
 	for _, n := range c.Nodes(1) {
 		if n.Password != "" {
-			all = append(all, strings.TrimPrefix(userInfo("", n.Password), ":"), n.Password)
+			all = append(all, strings.TrimPrefix(workload.UserInfo("", n.Password), ":"), n.Password)
 		}
 	}
 	return all
-}
-
-// userInfo returns credentials as they appear in a comma-separated list of URLs.
-func userInfo(username, password string) string {
-	return strings.ReplaceAll(url.UserPassword(username, password).String(), ",", "%2C")
 }
 
 // needsRedlock returns a fault of the scenario that depends on the clock or the keys of package

@@ -121,23 +121,13 @@ func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
 //
 // If the wrapper sets REDLOCK_FENCE for its job, the harness checks the fencing tokens.
 //
-// The report's stderr.txt has the first 256 KiB of each client's error output.
+// The report's stderr.txt has the first 256 KiB and the end of each client's error output.
 func Command(line string) driver.Driver {
 	return func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
 		if line := strings.TrimSpace(line); line == "" || strings.ContainsAny(line[len(line)-1:], ";&|") {
 			return nil, fmt.Errorf("command %q: want a command to which the job can be appended", line)
 		}
-		urls := make([]string, len(nodes))
-		for i, n := range nodes {
-			credentials := ""
-			if n.Username != "" || n.Password != "" {
-				credentials = userInfo(n.Username, n.Password) + "@"
-			}
-			urls[i] = fmt.Sprintf("redis://%s%s/%d", credentials, n.Addr, n.DB)
-		}
-		// Clear inherited variables, which could point the command at other servers or be mistaken
-		// for its fencing token.
-		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE=", "REDLOCK_CHAOS_URLS=", "REDLOCK_CA=", "REDLOCK_FENCE="}
+		env := workload.Environment(nodes)
 		if conn, ok := ctx.Value(connectionKey{}).(*connection); ok {
 			env = append(env, conn.environment()...)
 		}

@@ -134,6 +134,9 @@ func (c *checker) retention() check.Outcome {
 	if len(c.grants) == 0 {
 		return retention.is(check.Skipped, "the lock was never granted")
 	}
+	if c.work.AssumesValidity {
+		return retention.is(check.Skipped, noRemaining)
+	}
 	if losses := liveness.Losses(c.Intervals); len(losses) > 0 {
 		first := losses[0]
 		text := history.Owner(first.Client) + " lost the lock at " + words.About(first.To, c.End)

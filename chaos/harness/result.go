@@ -75,7 +75,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	s, p, h := c.scenario, c.setup.Plan, &rec.History
 	checks := newChecker(rec, s, p)
 	safety := []check.Outcome{checks.mutualExclusion(), checks.lostUpdates(), checks.fencing()}
-	others := []check.Outcome{checks.recovery(), checks.activity(c.gaps.optionalAdvice()), checks.expiry(rec.work)}
+	others := []check.Outcome{checks.recovery(), checks.activity(c.gaps.optionalAdvice()), checks.expiry()}
 	others = append(others, checks.required()...)
 	for _, extra := range config.Checks {
 		others = append(others, extra.outcome(h))

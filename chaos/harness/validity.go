@@ -11,6 +11,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
+// noRemaining is the reason for skipping a check that needs the validity of a driver's process.
+const noRemaining = `the driver does not support "remaining"`
+
 // clockRate returns the highest rate at which the scenario runs the clock of a node, and at least 1.
 // A lock cannot know when a clock runs fast, so all its claims must allow for that rate.
 func (s *Scenario) clockRate() float64 {
@@ -26,7 +29,9 @@ func (s *Scenario) clockRate() float64 {
 // validity checks that a library never claims its lock for longer than the keys can last.
 func (c *checker) validity() check.Outcome {
 	switch {
-	case c.isCommand:
+	case c.work.AssumesValidity:
+		return validity.is(check.Skipped, noRemaining)
+	case c.work.IsCommand:
 		return validity.is(check.Skipped, "a command reports no validity")
 	case len(c.grants) == 0:
 		return validity.is(check.Skipped, "the lock was never granted")

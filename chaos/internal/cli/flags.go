@@ -31,6 +31,7 @@ type flags struct {
 	replay    string
 	scenario  string
 	command   string
+	driver    string
 	yes       bool
 	metrics   string
 	junit     string
@@ -89,6 +90,7 @@ func parse(args []string, c console) (*flags, error) {
 	set.BoolVar(&f.check, "check", false, "with -scenario: check the scenario and print it with its defaults, without running it")
 	set.BoolVar(&f.skipExpiry, "skip-expiry", false, "with -scenario: skip the expiry check, for a lock that has no TTL")
 	set.StringVar(&f.command, "command", "", "with -scenario: test this shell `command` instead of the Go client; like flock,\nit must lock, run its remaining arguments and unlock; see docs/chaos.md")
+	set.StringVar(&f.driver, "driver", "", "with -scenario: test a library in any language through this shell `command`, which\nruns once for each client and answers requests line by line; see docs/chaos.md")
 	set.StringVar(&f.plan, "plan", "", "run one plan; see -list")
 	set.IntVar(&f.jobs, "jobs", 500, "with -plan "+quietPlan+": number of jobs")
 	set.IntVar(&f.schedules, "schedules", 0, "with -backend sim or wire: run -plan (default: random) this many\n"+
@@ -137,7 +139,7 @@ func (f *flags) selectMode() (mode, error) {
 		return nil, err
 	}
 	switch {
-	case len(f.givenAmong("scenario", "command", "ttl", "check", "skip-expiry")) > 0:
+	case len(f.givenAmong("scenario", "command", "driver", "ttl", "check", "skip-expiry")) > 0:
 		return newScenarioMode(f)
 	case f.plan == quietPlan:
 		return newQuietMode(f)
@@ -165,7 +167,7 @@ func (f *flags) selectMode() (mode, error) {
 
 func (f *flags) validate() error {
 	switch b := &f.backend; {
-	case len(f.rest) > 0 && f.given["command"]:
+	case len(f.rest) > 0 && (f.given["command"] || f.given["driver"]):
 		return fmt.Errorf("unknown argument %q; put the command in quotes", f.rest[0])
 	case len(f.rest) > 0:
 		return fmt.Errorf("unknown argument %q", f.rest[0])

@@ -14,12 +14,13 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// scenarioMode runs one or more scenarios against the user's -command, or against the redlock
-// client if there is no command.
+// scenarioMode runs one or more scenarios against the user's -command or -driver, or else against the
+// redlock client.
 type scenarioMode struct {
 	*flags
 	config harness.Config // shared by all scenarios; Scenario and Report are set for each run
@@ -53,6 +54,10 @@ func newScenarioMode(f *flags) (mode, error) {
 	// The harness validates all other values.
 	case f.nodes == 0 || f.clients == 0 || f.duration == 0 || f.given["ttl"] && f.ttl == 0:
 		return nil, errors.New("-nodes, -clients, -duration and -ttl must not be zero")
+	case f.given["command"] && f.given["driver"]:
+		return nil, errors.New("-command and -driver are mutually exclusive")
+	case f.given["driver"] && strings.TrimSpace(f.driver) == "":
+		return nil, errors.New("-driver is empty")
 	case f.check && f.junit != "":
 		return nil, errors.New("-check runs nothing, so -junit would have no results")
 	}
@@ -62,6 +67,9 @@ func newScenarioMode(f *flags) (mode, error) {
 	}}
 	if f.given["command"] {
 		m.config.Driver, m.config.Name = harness.Command(f.command), words.Shortened(words.Clean(f.command), 60)
+	}
+	if f.given["driver"] {
+		m.config.Driver, m.config.Name = workload.Lines(f.driver), words.Shortened(words.Clean(f.driver), 60)
 	}
 	return m, nil
 }

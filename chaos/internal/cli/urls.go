@@ -49,15 +49,21 @@ func announce(f *flags) error {
 	}
 	switch {
 	case f.given["command"]:
-		f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
-			"gets the servers' credentials, and everything that it sends is forwarded. It should keep to the key "+
-			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", launch.KeyPrefix)
+		announceProgram(f, "the key in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX")
+	case f.given["driver"]:
+		announceProgram(f, "the key that its requests name")
 	case f.scenario != "":
 		announceTraffic(f.out, launch.KeyPrefix) // the harness adds its own random part
 	default:
 		announceTraffic(f.out, f.backend.prefix)
 	}
 	return nil
+}
+
+// announceProgram says that the harness cannot restrict the user's program to the given keys.
+func announceProgram(f *flags, keys string) {
+	f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
+		"gets the servers' credentials, and everything that it sends is forwarded. It should keep to %s.", launch.KeyPrefix, keys)
 }
 
 // announceServers lists the servers and describes the faults. Its text is true for any lock.

@@ -25,6 +25,7 @@ type client struct {
 	number   int
 	locker   driver.Locker
 	command  *Command // the same value as locker if it is a Command, or else nil
+	output   *output  // of the client's processes, including those before a crash
 	ctx      context.Context
 	cancel   context.CancelFunc
 	close    func()        // closes the locker once
@@ -38,16 +39,35 @@ type client struct {
 }
 
 // connect creates the client with the given number, replacing any previous client with that number.
-func (r *run) connect(ctx context.Context, number int) (err error) {
-	c := &client{run: r, number: number, fastest: r.Recovery}
+func (r *run) connect(ctx context.Context, number int) error {
+	c := &client{run: r, number: number, fastest: r.Recovery, output: new(output)}
+	if previous := r.clients[number-1].Load(); previous != nil {
+		c.output = previous.output
+	}
+
 	c.ctx, c.cancel = context.WithCancel(ctx)
-	if c.locker, err = r.Connect(c.ctx, number); err != nil {
+	if err := c.open(); err != nil {
 		c.cancel()
 		return fmt.Errorf("connecting client %d: %w", number, err)
 	}
 	c.close = sync.OnceFunc(func() { _ = c.locker.Close() }) // errors are expected after faults
-	c.command, _ = c.locker.(*Command)
 	r.clients[number-1].Store(c)
+	return nil
+}
+
+// open gets the client's locker from the driver.
+func (c *client) open() (err error) {
+	if c.locker, err = c.Connect(c.ctx, c.number); err != nil {
+		return err
+	}
+
+	switch l := c.locker.(type) {
+	case *Command:
+		c.command = l
+		c.output = &l.stderr
+	case *lineLocker:
+		return l.start(c)
+	}
 	return nil
 }
 
@@ -106,7 +126,7 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 		c.fail(errors.New("the driver returned neither a lock nor an error"))
 	default:
 		c.fastest = min(c.fastest, c.Log.Now()-start)
-		return c.granted(lock, call)
+		return c.granted(lock, call, start)
 	}
 	return nil
 }

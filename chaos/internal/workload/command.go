@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -19,9 +18,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// maxStderr is how much standard error is kept for each client, in bytes.
-const maxStderr = 256 << 10
-
 var errCannotStart = errors.New("the command cannot start")
 
 // A Command is a [driver.Locker] that runs a wrapper such as flock once for each attempt. The
@@ -31,11 +27,11 @@ type Command struct {
 	Env  []string // added to the environment
 
 	running sync.WaitGroup // counts the attempts whose processes have not ended
+	stderr  output
 
 	mu      sync.Mutex
-	current *session      // the latest attempt's session, or nil; guarded by mu
-	closed  bool          // guarded by mu
-	stderr  limitedBuffer // guarded by mu
+	current *session // the latest attempt's session, or nil; guarded by mu
+	closed  bool     // guarded by mu
 }
 
 // TryAcquire starts the command, and returns when the probe has connected or the command has
@@ -92,9 +88,7 @@ func (c *Command) start(j *job, name, addr string) error {
 		defer end()
 		j.err = j.cmd.Wait()
 		j.session.end()
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		_, _ = c.stderr.Write(j.stderr)
+		_, _ = c.stderr.Write([]byte(j.stderr.String()))
 	})
 	return nil
 }
@@ -126,7 +120,7 @@ type job struct {
 	stopped bool // the job's processes have been sent SIGSTOP
 
 	ended  context.Context // done when the processes have ended; stderr and err may then be read
-	stderr limitedBuffer
+	stderr output
 	err    error
 }
 
@@ -140,8 +134,8 @@ func (j *job) stop() {
 
 // failure explains why a command that has exited did not run the probe.
 func (j *job) failure() error {
-	text := bytes.TrimSpace(j.stderr)
-	state := fmt.Sprintf("%v: %s", j.cmd.ProcessState, text[bytes.LastIndexByte(text, '\n')+1:])
+	text := errorLine(j.stderr.String())
+	state := fmt.Sprintf("%v: %s", j.cmd.ProcessState, text)
 	switch status := j.cmd.ProcessState.ExitCode(); {
 	case status == 126, status == 127: // the shell's statuses for "not executable" and "not found"
 		return fmt.Errorf("%w: %s", errCannotStart, state)
@@ -178,12 +172,4 @@ func (j *job) Release(ctx context.Context) error {
 	defer context.AfterFunc(ctx, j.kill)()
 	<-j.ended.Done()
 	return j.err
-}
-
-// A limitedBuffer keeps the first maxStderr bytes that are written to it.
-type limitedBuffer []byte
-
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	*b = append(*b, p[:min(len(p), maxStderr-len(*b))]...)
-	return len(p), nil
 }

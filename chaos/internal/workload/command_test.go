@@ -42,7 +42,7 @@ func TestACommandHoldsTheLockWhileItsJobRuns(t *testing.T) {
 	assert.EqualValues(t, 42, lock.(driver.Fencer).Fence())
 	require.NoError(t, lock.Release(t.Context()))
 	assert.Zero(t, lock.Remaining())
-	assert.Equal(t, "nodes job-1 1m0s 60000\nreleased\n", string(c.stderr))
+	assert.Equal(t, "nodes job-1 1m0s 60000\nreleased\n", c.stderr.String())
 }
 
 func TestACommandThatDoesNotRunItsJobHasFailed(t *testing.T) {

@@ -68,7 +68,10 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 // notExpired returns the result for a lock that nobody could acquire after its TTL. That is a failure only
 // if the holder has reported the end of its validity.
 func (h *hold) notExpired() (_ check.Status, detail string) {
-	if h.job != nil {
+	switch {
+	case h.assumesValidity.Load():
+		return check.Inconclusive, "the lock did not expire; make the driver use TTL_MS, and turn off automatic extensions or reply to \"remaining\""
+	case h.job != nil:
 		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
 	}
 	return check.Failed, "no grant within " + words.Length(h.Recovery) + " after the holder's validity ended"

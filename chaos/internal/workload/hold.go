@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/inject"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
+
+// maxValidity caps a validity, because a driver may report "forever" as the largest duration.
+const maxValidity = 365 * 24 * time.Hour
 
 // A hold is a lock that a client has acquired.
 //
@@ -30,13 +34,13 @@ type hold struct {
 
 // granted starts a hold. A lock that has no validity left is not a grant: granted releases it and
 // returns nil.
-func (c *client) granted(lock driver.Lock, call int) *hold {
+func (c *client) granted(lock driver.Lock, call int, asked time.Duration) *hold {
 	h := &hold{client: c, lock: lock, since: c.Log.Now()}
 	h.event = history.Event{Client: c.number, Name: plan.NameOf(1), Call: call, Token: "#" + strconv.Itoa(call)}
 	if fencer, ok := lock.(driver.Fencer); ok {
 		h.event.Fence = fencer.Fence()
 	}
-	if h.job, _ = lock.(*job); h.job == nil && lock.Remaining() <= 0 {
+	if h.job, _ = lock.(*job); h.job == nil && !h.isGrantedInTime(asked) {
 		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: "the lock was granted with no validity left"})
 		h.release()
 		return nil
@@ -44,6 +48,15 @@ func (c *client) granted(lock driver.Lock, call int) *hold {
 	c.ranJob.Store(h.job != nil)
 	h.check()
 	return h
+}
+
+// isGrantedInTime reports whether a library's lock, which was requested at the given time, has validity left.
+func (h *hold) isGrantedInTime(asked time.Duration) bool {
+	if h.lock.Remaining() > 0 {
+		return true
+	}
+	// An assumed validity is only a lower bound, so it must not make a slow lock look unavailable.
+	return h.assumesValidity.Load() && h.since-asked < h.ttl
 }
 
 func (h *hold) eventOf(kind history.Kind) history.Event {
@@ -56,8 +69,7 @@ func (h *hold) eventOf(kind history.Kind) history.Event {
 // It reads the clock first, so a stall can only shorten the recorded hold.
 func (h *hold) check() (valid bool) {
 	asked := h.Log.Now()
-	// Cap the validity, because a driver may report "forever" as the largest duration.
-	left := min(max(h.lock.Remaining(), 0), 365*24*time.Hour)
+	left := min(max(h.lock.Remaining(), 0), maxValidity)
 	if left > 0 {
 		h.confirmed = asked
 	}
@@ -164,13 +176,16 @@ func (h *hold) release() {
 	_ = h.call(history.Released, h.lock.Release) // errors are expected during faults
 }
 
-// call calls the driver with a timeout, and records the result.
+// call calls the driver with a timeout, and records the result. An unsupported call has no result.
 func (h *hold) call(kind history.Kind, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(h.ctx, h.Recovery)
 	defer cancel()
 	e := h.eventOf(kind)
 	e.Called = h.Log.Now()
 	err := f(ctx)
+	if errors.Is(err, errUnsupported) {
+		return nil
+	}
 	if err != nil {
 		e.Class, e.Text = errorClass, h.describe(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -75,12 +74,6 @@ func (r *run) startFailure() error {
 	if i < 0 || command == nil || r.Connected() {
 		return nil
 	}
-	text := words.Clean(events[i].Text)
-	if lines := slices.Compact(slices.Collect(strings.Lines(r.Redact(string(command.stderr))))); len(lines) > 1 {
-		text += "\nIts error output ends with:"
-		for _, line := range lines[max(len(lines)-25, 0):] {
-			text += "\n  " + words.Shortened(strings.TrimRight(words.Clean(line), " "), 200)
-		}
-	}
+	text := words.Clean(events[i].Text) + lastLines(r.Redact(command.stderr.String()))
 	return fmt.Errorf("%w, or does not use REDLOCK_NODES: %s", errCannotStart, text)
 }

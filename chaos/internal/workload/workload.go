@@ -3,7 +3,6 @@
 package workload
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -76,16 +75,22 @@ type run struct {
 	lastGrant atomic.Int64   // the time of the latest grant, on the log's clock
 	ranJob    atomic.Bool    // a command has got the lock
 	over      atomic.Bool    // tells workers to return after their current attempt
+
+	assumesValidity atomic.Bool // see Result.AssumesValidity
 }
 
 // A Result holds the results of a run that are not part of its history.
 type Result struct {
-	Stderr      []byte        // the error output of the clients that are commands
+	Stderr      []byte        // the output of the clients that are other programs
 	Expiry      check.Outcome // the outcome of the expiry test; Name is empty
 	ExpiryStart time.Duration // when the expiry test began, or was skipped
 	ExpiryWait  history.Span  // the end of the wait for a lock that did not expire
 	IsCommand   bool          // the holders were commands, which report no validity
 	TooSlow     bool          // the TTL was too short for the expiry test
+
+	// AssumesValidity is set if a driver's process reports no validity. Its holds were then recorded as
+	// shorter than they may have been.
+	AssumesValidity bool
 }
 
 // Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
@@ -97,9 +102,10 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	result := r.result
 	result.IsCommand = r.ranJob.Load()
+	result.AssumesValidity = r.assumesValidity.Load()
 	for i := range r.clients {
-		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
-			stderr := r.Redact(string(bytes.TrimSpace(c.command.stderr)))
+		c := r.clients[i].Load()
+		if stderr := r.Redact(strings.TrimSpace(c.output.String())); stderr != "" {
 			result.Stderr = fmt.Appendf(result.Stderr, "== %s\n%s\n", history.Owner(c.number), stderr)
 		}
 	}
