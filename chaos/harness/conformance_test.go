@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -143,20 +144,23 @@ func TestARollbackThatNeededALostReplyIsNoFailure(t *testing.T) {
 // A trial is a lock's real-time runs with one seed.
 type trial struct {
 	lock    textbook
-	wrong   *wrongLock // nil for the correct lock
+	wrong   *wrongLock // nil for a correct lock
 	seed    uint64
 	results []*harness.Result
 }
 
 func (tr *trial) String() string {
-	return fmt.Sprintf("%s, timeout %v, seed %d", tr.lock.mistake, tr.lock.nodeTimeout, tr.seed)
+	return fmt.Sprintf("%s, timeout %v, seed %d", cmp.Or(string(tr.lock.variant), string(tr.lock.mistake)), tr.lock.nodeTimeout, tr.seed)
 }
 
 func (tr *trial) scenarios() []string {
-	if tr.wrong == nil {
-		return scenarios.Conformance()
+	switch {
+	case tr.wrong != nil:
+		return []string{tr.wrong.scenario}
+	case tr.lock.variant != usual:
+		return []string{correctVariants[tr.lock.variant]}
 	}
-	return []string{tr.wrong.scenario}
+	return scenarios.Conformance()
 }
 
 func TestSoakWrongLocksFailTheirRulesAndTheCorrectLockPasses(t *testing.T) {
@@ -165,6 +169,9 @@ func TestSoakWrongLocksFailTheirRulesAndTheCorrectLockPasses(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		for _, timeout := range []time.Duration{50 * ms, 500 * ms} {
 			trials = append(trials, &trial{lock: textbook{mistake: noMistake, nodeTimeout: timeout}, seed: seed})
+			for v := range correctVariants {
+				trials = append(trials, &trial{lock: textbook{variant: v, nodeTimeout: timeout}, seed: seed})
+			}
 			for _, w := range wrongLocks {
 				trials = append(trials, &trial{lock: textbook{mistake: w.mistake, nodeTimeout: timeout}, wrong: &w, seed: seed})
 			}

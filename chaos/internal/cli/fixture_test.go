@@ -81,11 +81,16 @@ func command(t *testing.T, args ...string) (status int, out string) {
 // is inconclusive, and any other status fails the test.
 func requirePass(t *testing.T, status int, out string) {
 	t.Helper()
+	skipIfInconclusive(t, status, out)
+	require.Equal(t, exitPass, status, out)
+}
+
+func skipIfInconclusive(t *testing.T, status int, out string) {
+	t.Helper()
 	if status == exitInconclusive {
 		soak.Inconclusive(t, "the run was inconclusive")
 		t.Skip(out)
 	}
-	require.Equal(t, exitPass, status, out)
 }
 
 func writePlan(t *testing.T, p *plan.Plan) (path string) {

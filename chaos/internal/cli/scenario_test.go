@@ -39,6 +39,10 @@ func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 		"-scenario absent.yaml":            "neither a file nor a shipped scenario",
 		"-scenario partition -duration 5s": "faults[1].for: got 2s, want 1ms to 1s",
 
+		"-scenario partition -command true -driver true":        "mutually exclusive",
+		"-scenario partition -driver=":                          "-driver is empty",
+		"-scenario partition -driver php a.php":                 "put the command in quotes",
+		"-scenario partition -driver ./absent.py":               "exit status 127",
 		"-scenario partition -duration 1h -command ./absent.py": "the command cannot start",
 		"-scenario " + scenarioFile(t, "nodes: 3\nfault: []"):   "mine.yaml:2: fault: unknown key",
 	} {
@@ -74,11 +78,19 @@ func TestFlagsOverrideAScenarioWithAnyValueThatItsFileCouldHave(t *testing.T) {
 // exited.
 func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 	t.Parallel()
-	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGKILL} {
+	for _, test := range []struct {
+		flag   string
+		signal os.Signal
+	}{
+		{flag: "-command", signal: os.Interrupt},
+		{flag: "-command", signal: syscall.SIGKILL},
+		{flag: "-driver", signal: os.Interrupt},
+		{flag: "-driver", signal: syscall.SIGKILL},
+	} {
 		fifo := filepath.Join(t.TempDir(), "fifo")
 		require.NoError(t, exec.Command("mkfifo", fifo).Run())
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-scenario", scenarioFile(t, "{duration: 1h, recovery: 1h, faults: []}"), "-out", t.TempDir(),
-			"-command", fmt.Sprintf("exec >%s; echo started; sleep 3600; true", fifo))
+			test.flag, fmt.Sprintf("echo @@ ok; exec >%s; echo started; sleep 3600; true", fifo))
 		cmd.Env = append(os.Environ(), commandVariable+"=1")
 		require.NoError(t, cmd.Start())
 		exited := make(chan error, 1)
@@ -95,7 +107,7 @@ func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 			_, err = lines.ReadString('\n')
 			require.NoError(t, err)
 		}
-		require.NoError(t, cmd.Process.Signal(signal))
+		require.NoError(t, cmd.Process.Signal(test.signal))
 		_, err = io.ReadAll(lines)
 		require.NoError(t, err)
 		require.Error(t, <-exited)

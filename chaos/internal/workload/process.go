@@ -125,6 +125,9 @@ func (p *process) await(ctx context.Context, limit time.Duration) (string, error
 	case reply := <-p.replies:
 		return reply, nil
 	case <-p.broken.Done():
+		if len(p.replies) > 0 { // the next request reports the cause
+			return <-p.replies, nil
+		}
 	case <-ctx.Done():
 		p.markBroken(ctx.Err())
 	case <-time.After(limit):
