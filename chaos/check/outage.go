@@ -178,15 +178,24 @@ func (o outageCheck) extending(e *history.Event) []int {
 }
 
 // releasing returns the nodes that could have confirmed the release of b that ended with e: those
-// that had the key, and those that had answered every SET. The client sends a SET while it acquires
-// the lock, and to repair a node that lacks the key.
+// that had the key when the delete arrived, and those that had answered every SET. The client sends a
+// SET while it acquires the lock, and to repair a node that lacks the key.
 func (o outageCheck) releasing(e *history.Event, b *history.Belief) []int {
 	alwaysHealthy := o.healthy(e.Client, history.Span{From: b.Asked, To: e.At})
 	healthyAtGrant := o.healthy(e.Client, history.Span{From: b.Asked, To: b.From + o.Timeout})
 	neverRepaired := filter(healthyAtGrant, func(node int) bool { return o.kept(node, e.Token, b.From, b.To) })
 	answered := slices.Concat(alwaysHealthy, neverRepaired)
 	return filter(o.healthy(e.Client, history.Span{From: e.Called, To: e.At}), func(node int) bool {
-		return o.kept(node, e.Token, e.Called, e.Called) || slices.Contains(answered, node)
+		return o.keptUntilReleased(node, e) || slices.Contains(answered, node)
+	})
+}
+
+// keptUntilReleased reports whether the node had the key at the start of the release that ended with
+// e, and the key did not expire during that call.
+func (o outageCheck) keptUntilReleased(node int, e *history.Event) bool {
+	return slices.ContainsFunc(o.keys()[e.Token], func(k history.Key) bool {
+		expired := k.Ended == "" && k.To < e.At
+		return k.Node == node && k.From <= e.Called && k.To >= e.Called && !expired
 	})
 }
 

@@ -131,3 +131,27 @@ func TestARepeatedReleaseMayFailOnlyIfSETsAreUnanswered(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeWithAnUnansweredSETConfirmsAReleaseOnlyIfTheDeleteFindsTheKey(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		expiry  int // of the key on node 5; the release lasts from 320 to 370 ms
+		deleted bool
+		wrong   int
+	}{
+		{name: "the key expires before the delete arrives", expiry: 330, wrong: 0},
+		{name: "the delete arrives first", expiry: 330, deleted: true, wrong: 1},
+		{name: "the key outlasts the call", expiry: 1000, wrong: 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := keptBy(4).fault(2, "pause", 5, 0).heals(100, "pause", 5, 0).keeps(100, 5, 1, "a", test.expiry)
+			s.fault(300, "kill", 1, 0).fault(300, "kill", 2, 0).releases(320, 1, "a")
+			if test.deleted {
+				s.deletes(325, 5, "a", "a")
+			}
+			s.released(370, history.NoQuorum, 320).inOrder()
+
+			require.Equal(t, test.wrong, check.Outages(&s.History).Count, "%v", s)
+		})
+	}
+}
