@@ -205,6 +205,9 @@ func (w *modelWorld) loseData() {
 			time.Sleep(r.between(0, modelNodeTimeout))
 			w.model.setRestarted(i)
 			w.model.lose(i, "node restart", (*redlocktest.Node).Restart)
+			// Restart fails the pending requests on this goroutine. If a client pauses in such a
+			// callback, the node's uptime begins only after the pause.
+			w.model.setRestarted(i)
 		}
 	}
 }
