@@ -63,9 +63,17 @@ func (m *lockModel) mayEnd(ctx context.Context, call *modelCall, q *redlock.Quor
 
 // wasTooShort reports whether call may have ended before any node replied, and q is the documented
 // error for that: one without evidence, or an earlier outage whose end the client has yet to see.
+// The error for such an outage lists enough failed nodes to rule out a quorum.
 func (m *lockModel) wasTooShort(call *modelCall, q *redlock.QuorumError) bool {
+	left := m.scenario.nodes
+	for _, n := range q.Nodes {
+		if n.Vote.Failed() {
+			left--
+		}
+	}
+
 	noEvidence := q.Class == nil || q.WaitLimit > 0 && len(q.Nodes) == 0
-	earlierOutage := errors.Is(q, redlock.ErrNoQuorum) && !m.scenario.steady()
+	earlierOutage := errors.Is(q, redlock.ErrNoQuorum) && left < m.scenario.quorum() && !m.scenario.steady()
 	return call.limit() < modelSettle && (noEvidence || earlierOutage)
 }
 
@@ -79,7 +87,11 @@ func (m *lockModel) mayLackQuorum(call *modelCall, q *redlock.QuorumError) bool 
 		return healthy < m.scenario.nodes
 	default:
 		// The loss guard waits for one more vote, which even a healthy node may have given to another
-		// key. Its delay fails if any voter does.
+		// key. A single faulty node has two further effects, in which Need is the plain quorum:
+		//   - A delay fails if a voter fails or loses the key. That voter may have lost a holder's key
+		//     too, so the client cannot report ErrSplit.
+		//   - After an abandoned delay, the client's waiters pause for half of RetryMax, which exceeds
+		//     modelSettle. A wait limit that ends in the pause has no evidence.
 		return m.scenario.guards && (q.Need > m.scenario.quorum() || healthy < m.scenario.nodes)
 	}
 }
