@@ -23,7 +23,8 @@ func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Num
 
 // evidenceSpan returns when a node may have shown the holder that c names. As documented, a waiter
 // that runs out of time may name the holder that a local caller ahead of it has found in the queue.
-// The notification of that holder's release takes time to arrive, and an expiry sends none.
+// The notification of that holder's release takes time to arrive, and an expiry sends none. The client
+// also keeps that name after the notification, until its next attempt has a result.
 func (x *index) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
 	s := c.Span
 	if !x.wasInterrupted(c) || c.Class != history.IsHeld || c.Try || c.Polls {
