@@ -254,6 +254,9 @@ func (c *checker) activity(advice string) check.Outcome {
 	if len(c.grants) == 0 && advice != "" {
 		notes = append(notes, advice)
 	}
+	if note := c.tinyClaims(); note != "" {
+		notes = append(notes, note)
+	}
 	if len(c.UnusedNodes) == c.Nodes {
 		notes = append(notes, "the lock never connected to the nodes that it was given")
 	}

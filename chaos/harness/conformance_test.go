@@ -57,6 +57,7 @@ var correctVariants = map[variant]string{
 	scriptedExpiry:     "crashed-holder",
 	needsQuorumToStart: "restarted-client",
 	roundsUp:           "fractional-ttl",
+	padsKeys:           "slow-replies",
 }
 
 func runOf(r *harness.Result) rules.Run {

@@ -114,6 +114,9 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		note(hint != "", hint)
 	case Fail:
 	}
+	for _, failure := range []string{checks.constantFailure(history.Extended, "Extend"), checks.constantFailure(history.Released, "Release")} {
+		note(r.Verdict != Fail && failure != "", failure)
+	}
 	note(r.Verdict != Inconclusive && p.Breaks != "", "the scenario breaks "+p.Breaks)
 	note(rec.scaled, fmt.Sprintf("scaled to a TTL of %v", s.TTL))
 	input := report.Run{

@@ -73,6 +73,7 @@ type Scenario struct {
 	// scenario's "clock-rate" faults. If the scenario has a "slow" fault, a pass needs an acquisition
 	// during that fault, and an extension if the lock supports that. The delay must therefore fit
 	// within the lock's node timeout, and Scale does not change it. A command skips this check.
+	// If the lock sends a longer TTL as a margin, up to twice the TTL plus 1 s, the check uses that TTL.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults

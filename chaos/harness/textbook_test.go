@@ -52,6 +52,7 @@ const (
 	scriptedExpiry     variant = "SETNX and PEXPIRE in a script"
 	needsQuorumToStart variant = "does not start without a quorum"
 	roundsUp           variant = "TTL rounded up"
+	padsKeys           variant = "adds the drift to the TTL of its keys"
 	uncachedDelete     variant = "gets NOSCRIPT before every delete"
 )
 
@@ -177,7 +178,7 @@ func (l *textbookLocker) isWon(v votes) bool {
 // deadline returns the end of the validity of a round that began at start.
 func (l *textbookLocker) deadline(start time.Time, ttl time.Duration) time.Time {
 	drift := ttl/100 + 2*time.Millisecond
-	if l.mistake == noDrift {
+	if l.mistake == noDrift || l.variant == padsKeys {
 		drift = 0
 	}
 	return start.Add(ttl - drift)
@@ -188,6 +189,8 @@ func (l *textbookLocker) milliseconds(ttl time.Duration, roundsDown bool) string
 	switch {
 	case roundsDown:
 		ttl = ttl.Truncate(time.Second)
+	case l.variant == padsKeys:
+		ttl += ttl / 50
 	case l.variant == roundsUp:
 		ttl = (ttl + time.Second - 1).Truncate(time.Second)
 	}

@@ -66,7 +66,7 @@ func TestAPassSaysWhatWasNotTested(t *testing.T) {
 	s := short()
 	s.Hold = plan.Span{Min: 150 * ms, Max: 150 * ms}
 	r = simulate(t, harness.Config{Scenario: s, Driver: flaws{cannotExtend: true}.driver})
-	assert.Equal(t, "no violation; the scenario has no faults; no hold outlasted the TTL", r.Reason)
+	assert.Equal(t, `no violation; the scenario has no faults; no hold outlasted the TTL; every Extend failed, first with "gave up"`, r.Reason)
 }
 
 func TestALockThatIsGivenUpInAFailedExtensionIsNoLongerHeld(t *testing.T) {
@@ -116,6 +116,7 @@ func TestARunThatTestedTooLittleIsInconclusive(t *testing.T) {
 	}{
 		{"a lock that never grants", flaws{nodes: 1, quorum: 2}, nil, "too few grants (0, need 2)"},
 		{"a lock that claims no validity", flaws{nodes: 1, claimsTooMuch: -time.Hour}, nil, "the lock was granted with no validity left"},
+		{"a lock that claims almost no validity", flaws{claimsTooMuch: -97500 * time.Microsecond}, nil, "check the unit that the driver reports"},
 		{"grants only after the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", Nodes: "all"}}, "too few grants"},
 		{"grants only before the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", At: 250 * ms, Nodes: "all"}}, "too few grants"},
 		{"a slow start that hides a bug", flaws{deletesAnyKey: true, slowStart: 60 * ms}, nil, "too slow to test a late release"},

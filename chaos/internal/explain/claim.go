@@ -30,12 +30,14 @@ type Claim struct {
 //
 // A key lives for at most one TTL of a node's clock after the client's last command. Every command
 // counts as a renewal on all nodes, so the bound holds for any protocol. A stall can only make the
-// recorded commands later and the recorded claims shorter.
+// recorded commands later and the recorded claims shorter. If the lock sends a longer TTL than that of
+// the scenario, it may claim that much more.
 func Claims(run *history.Intervals, t *Transcript, rate float64) (claims []Claim) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	executed := map[int]time.Duration{} // by client
+	stated := map[int]time.Duration{}   // by client: the latest TTL in a command
 	latest := map[history.Holding]int{} // indexes into claims
 	commands := t.commands
 	for i := range run.Events {
@@ -43,6 +45,7 @@ func Claims(run *history.Intervals, t *Transcript, rate float64) (claims []Claim
 		for ; len(commands) > 0 && commands[0].sent <= e.At; commands = commands[1:] {
 			if c := commands[0]; c.executed {
 				executed[c.client] = max(executed[c.client], c.at)
+				stated[c.client] = cmp.Or(c.statedTTL(run.MaxTTL), stated[c.client])
 			}
 		}
 		if len(commands) == 0 && len(t.commands) == maxCommands { // later commands were not recorded
@@ -54,7 +57,7 @@ func Claims(run *history.Intervals, t *Transcript, rate float64) (claims []Claim
 
 		holding := history.Holding{Client: e.Client, Token: e.Token}
 		_, isHeld := latest[holding]
-		claim := Claim{Holding: holding, ttl: run.MaxTTL, rate: rate}
+		claim := Claim{Holding: holding, ttl: max(run.MaxTTL, stated[e.Client]), rate: rate}
 		switch {
 		case e.Kind == history.Holds && !isHeld:
 			claim.Call = history.Span{From: run.BeliefOf(e).Asked, To: e.At}

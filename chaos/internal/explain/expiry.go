@@ -3,7 +3,9 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/rules"
@@ -65,3 +67,27 @@ func (c *command) setsTTL() bool {
 func (c *command) isExpire() bool {
 	return strings.HasSuffix(strings.TrimSuffix(c.name, "AT"), "EXPIRE")
 }
+
+// statedTTL returns the TTL that the command gives its key, or zero if no argument looks like a TTL. A lock
+// may round the scenario's TTL to seconds or add a margin, so the result is the closest such number of
+// seconds or milliseconds.
+func (c *command) statedTTL(ttl time.Duration) (closest time.Duration) {
+	for arg := range strings.FieldsSeq(c.args) {
+		number, err := strconv.ParseInt(arg, 10, 32)
+		if err != nil {
+			continue
+		}
+
+		for _, unit := range []time.Duration{time.Millisecond, time.Second} {
+			stated := time.Duration(number) * unit
+			isPlausible := ttl.Truncate(time.Second) <= stated && stated <= maxPadded(ttl)
+			if isPlausible && (closest == 0 || (stated-ttl).Abs() < (closest-ttl).Abs()) {
+				closest = stated
+			}
+		}
+	}
+	return closest
+}
+
+// maxPadded returns the longest TTL that counts as the given TTL with a margin, rounded up to seconds.
+func maxPadded(ttl time.Duration) time.Duration { return 2*ttl + time.Second }

@@ -217,10 +217,9 @@ func (v *violation) brokenRule(l *leftover) rules.Rule {
 	return ""
 }
 
-// isOverextended reports whether an extension gave the leftover a far longer TTL than the given one. A lock
-// may add a margin to its TTL, and round the result up.
+// isOverextended reports whether an extension gave the leftover a far longer TTL than the given one.
 func (l *leftover) isOverextended(ttl time.Duration) bool {
-	return l.extension != nil && l.ttl > 2*ttl+time.Second
+	return l.extension != nil && l.ttl > maxPadded(ttl)
 }
 
 // lostNeededReply reports whether a fault dropped a reply that the client may have needed before it could

@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -86,10 +85,8 @@ func (o *overlap) roundedTTL() rules.Breach {
 		return rules.Breach{}
 	}
 
-	has := func(c *command, number int64) bool { return c.hasArgument(strconv.FormatInt(number, 10)) }
 	for _, c := range o.transcript.sentByLocked(o.first.Client, call) {
-		hasWhole := has(c, int64(whole.Seconds())) || has(c, whole.Milliseconds())
-		if hasWhole && !has(c, o.MaxTTL.Milliseconds()) {
+		if c.statedTTL(o.MaxTTL) == whole {
 			text := fmt.Sprintf("%s's %s rounded the TTL of %s down to %s: it sent %q. %s acquired the lock when those keys had expired, while %[1]s still claimed it.",
 				history.Owner(o.first.Client), name, milliseconds(o.MaxTTL), words.Length(whole), c, history.Owner(o.second.Client))
 			return rules.Breach{Rule: rules.Validity, Evidence: text}

@@ -86,12 +86,13 @@ func (h *hold) check() (valid bool) {
 
 // use keeps the lock for the given time, or until it is lost, and releases it.
 func (h *hold) use(length time.Duration, extendEarly bool) {
+	start := h.Log.Now() // a slow driver takes a while to report the validity of a grant
 	h.lastGrant.Store(int64(h.since))
-	h.halfTime.Store(int64(h.since + length/2))
+	h.halfTime.Store(int64(start + length/2))
 	if h.job != nil {
-		h.watch(h.since + length)
+		h.watch(start + length)
 	} else {
-		h.update(h.since+length, extendEarly)
+		h.update(start+length, extendEarly)
 	}
 	h.halfTime.Store(0)
 	h.release()

@@ -1,0 +1,46 @@
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// tinyClaims returns a note if a library never claimed even a hundredth of the TTL, and otherwise "". Such
+// holds are too short to overlap, and usually come from a driver that reports seconds.
+func (c *checker) tinyClaims() string {
+	var longest time.Duration
+	for i := range c.Events {
+		if e := &c.Events[i]; e.Kind == history.Holds {
+			longest = max(longest, e.Until-e.At)
+		}
+	}
+
+	if len(c.claims) == 0 || longest >= c.scenario.TTL/100 {
+		return ""
+	}
+	return "the lock never claimed a validity of more than " + words.Length(longest) + ", so check the unit that the driver reports"
+}
+
+// constantFailure returns a note with the first error if all calls of a kind failed, and otherwise "". No
+// check reports that, because any single call may fail during a fault.
+func (c *checker) constantFailure(kind history.Kind, name string) string {
+	var firstError string
+	for i := range c.Events {
+		switch e := &c.Events[i]; {
+		case e.Kind != kind:
+		case e.Class == history.OK:
+			return ""
+		default:
+			firstError = cmp.Or(firstError, e.Text)
+		}
+	}
+
+	if firstError == "" {
+		return ""
+	}
+	return fmt.Sprintf("every %s failed, first with %q", name, firstError)
+}
