@@ -3,11 +3,19 @@ package harness
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/words"
 )
+
+// hints returns what a run has noticed but no check reports, or "".
+func (c *checker) hints() string {
+	all := []string{c.availabilityHint(), c.constantFailure(history.Extended, "Extend"), c.constantFailure(history.Released, "Release")}
+	return strings.Join(slices.DeleteFunc(all, func(hint string) bool { return hint == "" }), "; ")
+}
 
 // tinyClaims returns a note if a library never claimed even a hundredth of the TTL, and otherwise "". Such
 // holds are too short to overlap, and usually come from a driver that reports seconds.
@@ -22,7 +30,7 @@ func (c *checker) tinyClaims() string {
 	if len(c.claims) == 0 || longest >= c.scenario.TTL/100 {
 		return ""
 	}
-	return "the lock never claimed a validity of more than " + words.Length(longest) + ", so check the unit that the driver reports"
+	return "no validity exceeded " + words.Length(longest) + "; check the unit that the driver reports"
 }
 
 // constantFailure returns a note with the first error if all calls of a kind failed, and otherwise "". No

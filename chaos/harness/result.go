@@ -93,7 +93,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 			r.Reason += "; " + text
 		}
 	}
-	hint := checks.availabilityHint()
+	hint := checks.hints()
 	switch r.Verdict {
 	case Pass:
 		outlasted := slices.ContainsFunc(checks.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL })
@@ -113,9 +113,6 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		note(r.NeededTTL > 0, fmt.Sprintf("raise the TTL to %v", r.NeededTTL))
 		note(hint != "", hint)
 	case Fail:
-	}
-	for _, failure := range []string{checks.constantFailure(history.Extended, "Extend"), checks.constantFailure(history.Released, "Release")} {
-		note(r.Verdict != Fail && failure != "", failure)
 	}
 	note(r.Verdict != Inconclusive && p.Breaks != "", "the scenario breaks "+p.Breaks)
 	note(rec.scaled, fmt.Sprintf("scaled to a TTL of %v", s.TTL))

@@ -66,7 +66,7 @@ func TestAPassSaysWhatWasNotTested(t *testing.T) {
 	s := short()
 	s.Hold = plan.Span{Min: 150 * ms, Max: 150 * ms}
 	r = simulate(t, harness.Config{Scenario: s, Driver: flaws{cannotExtend: true}.driver})
-	assert.Equal(t, `no violation; the scenario has no faults; no hold outlasted the TTL; every Extend failed, first with "gave up"`, r.Reason)
+	assert.Equal(t, `no violation; every Extend failed, first with "gave up"; the scenario has no faults; no hold outlasted the TTL`, r.Reason)
 }
 
 func TestALockThatIsGivenUpInAFailedExtensionIsNoLongerHeld(t *testing.T) {

@@ -142,7 +142,7 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
 	}
 	if m.isNeverGranted() {
-		worst.reason = "the lock was never granted; " + worst.reason
+		worst.reason = "the lock was never granted in " + m.runs[0].name
 	}
 	if slices.Contains(m.sets, setConformance) {
 		return m.reportRules(worst)
