@@ -76,7 +76,8 @@ func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
 	c := &checker{Intervals: h.Intervals(), scenario: s, plan: p, speed: rec.speed, transcript: rec.transcript}
-	c.stalls, c.work = rec.stalls, rec.work
+	c.stalls = rec.stalls
+	c.work = rec.work
 	if !c.work.IsCommand && !c.work.AssumesValidity {
 		c.claims = explain.Claims(c.Intervals, c.transcript, s.clockRate())
 	}
@@ -184,7 +185,7 @@ func (c *checker) expiry() check.Outcome {
 	switch {
 	case blockage.Overextended:
 		o = expiry.is(check.Failed, "an extension made the keys outlast the TTL")
-	case o.Status != check.Failed:
+	case o.Status != check.Failed: // the holder reported no validity, so its lock may be meant to last
 		return o
 	}
 	return c.blocked(o, wait, blockage)

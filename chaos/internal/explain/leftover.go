@@ -114,7 +114,8 @@ func (v *violation) trace(l *leftover) {
 		switch first := stored[c.node]; {
 		case first != nil && !first.repeats(c):
 			later[c.node] = c
-			if c.executed && !c.failed && c.at <= l.found && c.label() != first.label() && slices.Contains(l.nodes, c.node) {
+			ranOnLeftover := c.executed && !c.failed && c.at <= l.found && slices.Contains(l.nodes, c.node)
+			if ranOnLeftover && c.label() != first.label() { // an EVAL after NOSCRIPT is still the acquisition
 				l.extension = c
 			}
 		case c.sent <= l.found: // a client that reuses its value repeats the command

@@ -111,6 +111,13 @@ func TestWithoutRemainingAHoldLastsHalfOfTheTTL(t *testing.T) {
 	assert.Negative(t, lock.Remaining())
 }
 
+func TestWithoutRemainingASlowGrantCountsUntilItsTTLHasPassed(t *testing.T) {
+	_, c := lineClient(t, answering(`remaining) echo @@ unsupported;;`))
+	spent := &lineLock{locker: c.locker.(*lineLocker), assumedUntil: time.Now()}
+	assert.NotNil(t, c.granted(spent, 1, -40*time.Minute))
+	assert.Nil(t, c.granted(spent, 2, -70*time.Minute))
+}
+
 func TestAnUnsupportedExtensionKeepsTheLockAndIsNotRecorded(t *testing.T) {
 	_, c := lineClient(t, answering(`remaining|extend*) echo @@ unsupported;;`))
 	h := c.acquire(false, time.Hour)
