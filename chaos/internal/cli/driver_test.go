@@ -78,10 +78,13 @@ func TestSoakAMistakeInTheExampleDriverFailsItsRule(t *testing.T) {
 		"no rollback":     {right: "self.release()", wrong: "", scenario: "lost-replies", rule: rules.Rollback},
 	} {
 		t.Run(name, func(t *testing.T) {
-			status, out := command(t, "-scenario", test.scenario, "-driver", exampleDriver(t, test.right, test.wrong), "-out", t.TempDir())
+			folder := t.TempDir()
+			status, out := command(t, "-scenario", test.scenario, "-driver", exampleDriver(t, test.right, test.wrong), "-out", folder)
 			skipIfInconclusive(t, status, out)
 			require.Equal(t, exitFail, status, out)
-			require.Contains(t, out, test.rule.CheckName())
+
+			checks := summary(t, folder).Checks
+			require.Equal(t, test.rule.CheckName(), checks[len(checks)-1].Name, out)
 		})
 	}
 }
