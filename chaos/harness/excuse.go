@@ -51,8 +51,8 @@ func (c *checker) stallBehindLoss(lost time.Duration) time.Duration {
 	return c.stallDuring(history.Span{From: lost - ttl, To: lost + ttl}, max(ttl/10, minStall))
 }
 
-// excuseFor says why a missed time limit may not be the lock's mistake, or returns "". The given stall can
-// explain the miss, unless it is zero.
+// excuseFor says why a missed time limit may not be the lock's mistake, or returns "". The argument is the
+// length of a stall that can explain the miss, or zero if there was no such stall.
 func (c *checker) excuseFor(stall time.Duration) string {
 	switch {
 	case stall > 0:

@@ -11,10 +11,29 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// hints returns what a run has noticed but no check reports, or "".
+// hints returns notes about suspicious behavior that fails no check, separated by semicolons, or "".
 func (c *checker) hints() string {
 	all := []string{c.availabilityHint(), c.constantFailure(history.Extended, "Extend"), c.constantFailure(history.Released, "Release")}
 	return strings.Join(slices.DeleteFunc(all, func(hint string) bool { return hint == "" }), "; ")
+}
+
+// availabilityHint points to minority-down if the scenario does not test liveness, and the lock was not
+// granted during an outage. Otherwise it returns "".
+func (c *checker) availabilityHint() string {
+	if c.scenario.requiresLiveness() || len(c.grants) == 0 {
+		return ""
+	}
+	// An available lock may also get no grant in a short outage, because of its backoff, its start-up
+	// time or the loss guard.
+	const longBackoff = 500 * time.Millisecond
+	ordinaryWait := longBackoff + time.Duration(c.speed) + c.scenario.Redlock.LossGuard
+	for _, o := range c.outages {
+		wasBlocked := o.Wait.Length() > max(o.Length()/2, ordinaryWait)
+		if o.Whole && wasBlocked && !o.Granted {
+			return "no grant during " + describe(o) + "; try scenario minority-down"
+		}
+	}
+	return ""
 }
 
 // tinyClaims returns a note if a library never claimed even a hundredth of the TTL, and otherwise "". Such

@@ -92,25 +92,6 @@ func (c *checker) affectsAllClients(o liveness.Outage) bool {
 
 func describe(o liveness.Outage) string { return fmt.Sprintf("the %s of node %d", o.Fault, o.Node) }
 
-// availabilityHint points to minority-down if the scenario does not test liveness, and the lock was not
-// granted during an outage. Otherwise it returns "".
-func (c *checker) availabilityHint() string {
-	if c.scenario.requiresLiveness() || len(c.grants) == 0 {
-		return ""
-	}
-	// An available lock may also get no grant in a short outage, because of its backoff, its start-up
-	// time or the loss guard.
-	const longBackoff = 500 * time.Millisecond
-	ordinaryWait := longBackoff + time.Duration(c.speed) + c.scenario.Redlock.LossGuard
-	for _, o := range c.outages {
-		wasBlocked := o.Wait.Length() > max(o.Length()/2, ordinaryWait)
-		if o.Whole && wasBlocked && !o.Granted {
-			return "no grant during " + describe(o) + "; try scenario minority-down"
-		}
-	}
-	return ""
-}
-
 // untestedNodes returns the nodes on which a lock could still depend after it has passed the check
 // of availability. It returns nil if the scenario does not require that check, or if it fails a
 // whole minority, which tests how many nodes the lock needs rather than which.

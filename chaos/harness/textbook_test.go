@@ -263,7 +263,9 @@ func (l *textbookLock) delete(ctx context.Context, node int) (bool, error) {
 	case l.mistake == plainDelete:
 		return n.do(ctx, "DEL", l.name)
 	case l.variant == uncachedDelete:
-		if _, err := n.do(ctx, "EVALSHA", strings.Repeat("0", 40), "1", l.name, l.token); !strings.HasPrefix(err.Error(), "NOSCRIPT") {
+		unknownDigest := strings.Repeat("0", 40)
+		_, err := n.do(ctx, "EVALSHA", unknownDigest, "1", l.name, l.token)
+		if !strings.HasPrefix(err.Error(), "NOSCRIPT") {
 			return false, err
 		}
 	}

@@ -85,11 +85,13 @@ func (m *scenarioMode) isInSet(r *scenarioRun) bool {
 	return slices.ContainsFunc(m.sets, func(set string) bool { return slices.Contains(scenarioSets[set], r.file) })
 }
 
-// isNeverGranted reports whether the first scenario belongs to a set, and has run without any grant. The
-// other scenarios of the set would only repeat its advice.
-func (m *scenarioMode) isNeverGranted() bool {
-	first := &m.runs[0]
-	return m.isInSet(first) && first.result != nil && len(first.result.History.Intervals().Beliefs) == 0
+// reasonToSkipSets says why the remaining scenarios of the sets need not run after the first scenario, or
+// returns "". If the lock was never granted, they would only repeat that scenario's advice.
+func (m *scenarioMode) reasonToSkipSets(first *scenarioRun) string {
+	if m.isInSet(first) && first.result != nil && len(first.result.History.Intervals().Beliefs) == 0 {
+		return "the lock was never granted in " + first.name
+	}
+	return ""
 }
 
 // runList runs the scenarios in order, and writes an index page for all of them. It stops at the
@@ -104,13 +106,14 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 		worst    outcome
 		sections []report.Section
 		lines    []string
+		whySkip  string
 		names    = map[int][]string{} // scenario names, by exit status
 		cases    = slices.Clone(m.skipped)
 	)
 	for i := range m.runs {
 		r := &m.runs[i]
-		if m.isNeverGranted() && m.isInSet(r) {
-			skipped := skippedScenario(r.name, "the lock was never granted in "+m.runs[0].name)
+		if whySkip != "" && m.isInSet(r) {
+			skipped := skippedScenario(r.name, whySkip)
 			m.skipped = append(m.skipped, skipped)
 			cases = append(cases, skipped)
 			continue
@@ -125,6 +128,9 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 		}
 		if cases = append(cases, o.cases...); err != nil {
 			return m.reportUnfinished(cases, err)
+		}
+		if i == 0 {
+			whySkip = m.reasonToSkipSets(r)
 		}
 
 		fmt.Fprintln(m.out)
@@ -141,8 +147,8 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	if worst.status != exitPass {
 		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
 	}
-	if m.isNeverGranted() {
-		worst.reason = "the lock was never granted in " + m.runs[0].name
+	if whySkip != "" {
+		worst.reason = whySkip
 	}
 	if slices.Contains(m.sets, setConformance) {
 		return m.reportRules(worst)

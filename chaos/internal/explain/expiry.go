@@ -35,24 +35,24 @@ func SeparateExpiry(run *history.Intervals, t *Transcript) (history.Span, *repor
 // separateExpiryLocked returns a command that created the lock's key without a TTL, and the command that
 // then set the TTL, or else nil. A command in a transaction never matches, because its reply is QUEUED.
 func (t *Transcript) separateExpiryLocked() (set, expire *command) {
-	type place struct {
+	type nodeKey struct {
 		node int
 		key  string
 	}
-	wasRefused := map[place]bool{}
-	created := map[place]*command{}
+	wasRefused := map[nodeKey]bool{}
+	created := map[nodeKey]*command{}
 
 	for _, c := range t.commands {
-		p := place{node: c.node, key: c.key}
+		k := nodeKey{node: c.node, key: c.key}
 		switch {
 		case c.isSetNX() && c.executed && !c.didSet():
-			wasRefused[p] = true
+			wasRefused[k] = true
 		// Clients contend for the lock's key, and create it again and again. That is not true of other
 		// data, such as a counter or the holder's name.
-		case c.didSet() && wasRefused[p] && !c.setsTTL():
-			created[p] = c
-		case c.isExpire() && created[p] != nil && created[p].client == c.client:
-			return created[p], c
+		case c.didSet() && wasRefused[k] && !c.setsTTL():
+			created[k] = c
+		case c.isExpire() && created[k] != nil && created[k].client == c.client:
+			return created[k], c
 		}
 	}
 	return nil, nil
@@ -69,8 +69,8 @@ func (c *command) isExpire() bool {
 }
 
 // statedTTL returns the TTL that the command gives its key, or zero if no argument looks like a TTL. A lock
-// may round the scenario's TTL to seconds or add a margin, so the result is the closest such number of
-// seconds or milliseconds.
+// may round the scenario's TTL to seconds or add a margin, so statedTTL reads each number both as seconds
+// and as milliseconds, and returns the reading that is closest to ttl.
 func (c *command) statedTTL(ttl time.Duration) (closest time.Duration) {
 	for arg := range strings.FieldsSeq(c.args) {
 		number, err := strconv.ParseInt(arg, 10, 32)
@@ -89,5 +89,6 @@ func (c *command) statedTTL(ttl time.Duration) (closest time.Duration) {
 	return closest
 }
 
-// maxPadded returns the longest TTL that counts as the given TTL with a margin, rounded up to seconds.
+// maxPadded returns the longest TTL that a lock may give its keys when it is asked for ttl. The limit allows
+// for a margin of another ttl, and for rounding up to whole seconds.
 func maxPadded(ttl time.Duration) time.Duration { return 2*ttl + time.Second }

@@ -102,7 +102,8 @@ func (o *overlap) sharedValue() rules.Breach {
 		return o.transcript.sentByLocked(hold.Client, history.Span{From: hold.Asked, To: hold.From})
 	}
 	first, second := acquisition(o.first), acquisition(o.second)
-	if o.first.Client == o.second.Client || !hasOnlyArgumentsOf(first, second) && !hasOnlyArgumentsOf(second, first) {
+	isSameValue := hasOnlyArgumentsOf(first, second) || hasOnlyArgumentsOf(second, first)
+	if !isSameValue || o.first.Client == o.second.Client {
 		return rules.Breach{}
 	}
 
@@ -111,7 +112,8 @@ func (o *overlap) sharedValue() rules.Breach {
 	return rules.Breach{Rule: rules.Ownership, Evidence: text}
 }
 
-// hasOnlyArgumentsOf reports whether there are commands, and each has the arguments of one of the others.
+// hasOnlyArgumentsOf reports whether every command in commands has the same arguments as some command in
+// others. It returns false if commands is empty.
 func hasOnlyArgumentsOf(commands, others []*command) bool {
 	for _, c := range commands {
 		isShortened := strings.Contains(c.args, "...") // the omitted part may differ
@@ -277,8 +279,8 @@ func (o *overlap) lastRenewal() (at time.Duration, how string) {
 	}
 
 	stragglers := at + o.MaxTTL/10 // slower nodes may reply after the call has returned
-	for _, c := range o.transcript.sentLocked(history.Span{From: call.From, To: o.To}) {
-		if c.client == o.first.Client && max(at, stragglers) < c.at && c.at <= o.To {
+	for _, c := range o.transcript.sentByLocked(o.first.Client, history.Span{From: call.From, To: o.To}) {
+		if max(at, stragglers) < c.at && c.at <= o.To {
 			at, how = c.at, "last command ("+c.label()+")"
 		}
 	}

@@ -20,10 +20,8 @@ type votes struct {
 // votesLocked returns the votes for a client's call.
 func (t *Transcript) votesLocked(client int, call history.Span, nodes int) votes {
 	v := votes{last: map[int]*command{}}
-	for _, c := range t.sentLocked(call) {
-		if c.client == client {
-			v.last[c.node] = c
-		}
+	for _, c := range t.sentByLocked(client, call) {
+		v.last[c.node] = c
 	}
 
 	for node := 1; node <= nodes; node++ {

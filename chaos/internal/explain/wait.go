@@ -26,7 +26,7 @@ type Wait struct {
 	// DuringOutage is set if a minority of the nodes had a fault. Otherwise all faults were over.
 	DuringOutage bool
 
-	Stalls []history.Span // of the machine
+	Stalls []history.Span // when the machine stalled
 }
 
 // A Blockage explains a [Wait].
@@ -192,8 +192,8 @@ func (v *violation) timeoutAdvice() string {
 // grantingLocked returns the most nodes on which the same SET NX of a client succeeded during s.
 func (t *Transcript) grantingLocked(client int, s history.Span) (most []int) {
 	nodes := map[request][]int{}
-	for _, c := range t.sentLocked(s) {
-		if c.client != client || c.at > s.To || !c.didSet() || slices.Contains(nodes[*c.request], c.node) {
+	for _, c := range t.sentByLocked(client, s) {
+		if c.at > s.To || !c.didSet() || slices.Contains(nodes[*c.request], c.node) {
 			continue
 		}
 		nodes[*c.request] = append(nodes[*c.request], c.node)
@@ -206,8 +206,8 @@ func (t *Transcript) grantingLocked(client int, s history.Span) (most []int) {
 
 // askedLocked returns the nodes that executed a command of the client during s.
 func (t *Transcript) askedLocked(client int, s history.Span) (nodes []int) {
-	for _, c := range t.sentLocked(s) {
-		if c.client == client && c.executed && c.at <= s.To && !slices.Contains(nodes, c.node) {
+	for _, c := range t.sentByLocked(client, s) {
+		if c.executed && c.at <= s.To && !slices.Contains(nodes, c.node) {
 			nodes = append(nodes, c.node)
 		}
 	}

@@ -45,8 +45,8 @@ type test struct {
 	rule      Rule
 	scenarios []string
 
-	// optional names a scenario among those without which the rule still counts as tested, because some
-	// backends cannot run it.
+	// optional names one of the scenarios that some backends cannot run, or is empty. The rule can pass
+	// even if that scenario is skipped.
 	optional string
 
 	// check names the check of the harness that must pass in each scenario that has it, or is empty. Every

@@ -5,7 +5,8 @@ package proxy
 // keeps its connection after a timeout can then recover, as it would on a real network.
 //
 // A connection that has lost only replies still forwards requests, so a client that has not yet seen
-// the EOF loses no command. [Forget] and [Proxy.Silence] are not affected, because a NAT never tells.
+// the EOF loses no command. [Forget] and [Proxy.Silence] are not affected, because they simulate a NAT
+// that drops a connection without notifying the client.
 func (p *Proxy) CloseDeadConnections() { p.closesDead.Store(true) }
 
 // lostTo notes that the rule has dropped a message of the session. Only the session's goroutines may
