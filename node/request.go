@@ -183,9 +183,19 @@ func (r *Request) Begin() bool { return r.state.CompareAndSwap(waiting, begun) }
 // Park marks a request that has begun as waiting in the node's queue; see [OpQueue]. A parked
 // request can be withdrawn. The node must still answer it when the key is granted or the wait
 // time ends; that answer is ignored if the request was withdrawn.
-func (r *Request) Park() {
+//
+// A node that knows the key's current value should call [Request.ParkWith] instead.
+func (r *Request) Park() { r.ParkWith(Answer{Vote: VoteQueued}) }
+
+// ParkWith is like [Request.Park], but also shows the client why the request waits, so that a caller
+// that gives up during the wait can name the holder. reply is the answer that the node would give if
+// the wait ended now: VoteQueued, with Value and optionally Position.
+//
+// Both methods complete a withdrawal that is pending. As with [Request.Answer], the caller must
+// therefore not hold any mutex that the node's Send acquires.
+func (r *Request) ParkWith(reply Answer) {
 	if to, ok := r.To.(parkReceiver); ok {
-		to.Parked(Answer{Vote: VoteQueued})
+		to.Parked(reply)
 	}
 	if r.state.CompareAndSwap(begun, parked) && r.recalled.Load() {
 		r.Withdraw(ErrWithdrawn)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/park"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -35,7 +34,7 @@ type reply struct {
 func give(replies []reply) {
 	for _, r := range replies {
 		if r.park {
-			park.WithReply(r.request, r.answer)
+			r.request.ParkWith(r.answer)
 		} else {
 			r.request.Answer(r.answer)
 		}

@@ -2,7 +2,6 @@ package lockkey
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -22,8 +21,8 @@ type QueueRequest struct {
 	Wait  time.Duration // see node.Command
 	Old   token.Value   // do not wait if the node still holds this value
 
-	// Parked is called, from any goroutine, when the node makes the poll wait. A custom node does not
-	// show its value in that reply. Parked may be nil.
+	// Parked is called, from any goroutine, when the node makes the poll wait. A custom node may omit
+	// its value from that reply. Parked may be nil.
 	Parked func(reply nodeset.Reply, sent time.Duration)
 }
 
@@ -32,7 +31,6 @@ type Poll struct {
 	round
 	key     *Key
 	request QueueRequest
-	parked  atomic.Bool
 }
 
 // Enqueue starts to wait in one node's queue. To leave the queue, call Discard.
@@ -51,10 +49,9 @@ func (k *Key) Enqueue(q QueueRequest) *Poll {
 	return p
 }
 
-// Parked receives the reply that makes the poll wait. Only the first call counts, because
-// park.WithReply causes two calls, and the second lacks the node's value.
+// Parked receives the reply that makes the poll wait; see node.Request.ParkWith.
 func (p *Poll) Parked(a node.Answer) {
-	if p.request.Parked != nil && !p.parked.Swap(true) {
+	if p.request.Parked != nil {
 		a = p.nodes().Members[p.request.Node].Identify(node.OpQueue, a)
 		p.request.Parked(p.reply(p.request.Node, ballot{Answer: a}), p.start)
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
-	"github.com/quorumlock/redlock/internal/park"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -113,9 +112,9 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 	wait := a.Left
 	if isQueued {
 		a.Left = 0 // the client would read Left as a key's TTL, but here it is only the wait time
-		// Park answers r if the client has tried to withdraw it. The receiver of an answer may send
-		// further requests, so t.mu must not be held yet.
-		park.WithReply(r, a)
+		// ParkWith answers r if the client has tried to withdraw it. The receiver of an answer may
+		// send further requests, so t.mu must not be held yet.
+		r.ParkWith(a)
 	}
 
 	t.mu.Lock()
