@@ -17,6 +17,10 @@ import (
 // A node only executes commands and reports their results. The client decides which commands to
 // send and in what order, how long callers wait, which nodes are suspect, and how errors are
 // classified, in the same way for every kind of node.
+//
+// The client requires only these methods, and [UptimeReporter] for the restart guard. The Redis nodes
+// also tell it about their connections, credentials and failovers. See redlock.RedisNode and
+// redlock.ClusterNode for what a wrapped node loses.
 type Node interface {
 	// String returns a human-readable name, such as host:port or a socket path. The name must
 	// not contain a password, and must be unique among the nodes of a client.

@@ -59,7 +59,7 @@ func newMember(set *shared, n node.Node) *Member {
 			m.update(func() bool { return m.shards.loginChanged(&m.health, addr, err, time.Now()) })
 		})
 	}
-	if watcher, ok := n.(interface{ WatchLogin(report func(error)) }); ok { // see redisnode
+	if watcher, ok := n.(loginWatcher); ok {
 		watcher.WatchLogin(func(err error) {
 			m.update(func() bool { return m.health.loginChanged(err, time.Now()) })
 		})
@@ -88,14 +88,6 @@ func (m *Member) Responsive() bool { return m.reach() == reachable }
 
 // IsUp reports whether the node's state was Up after its latest answer.
 func (m *Member) IsUp() bool { return !m.troubled.Load() }
-
-// Connections returns a count that grows when a Redis node reconnects. It is 0 for other nodes.
-func (m *Member) Connections() uint64 {
-	if n, ok := m.node.(interface{ Connections() uint64 }); ok {
-		return n.Connections()
-	}
-	return 0
-}
 
 // Latency returns the round-trip time of the latest reply.
 func (m *Member) Latency() time.Duration { return time.Duration(m.latency.Load()) }

@@ -12,13 +12,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A sharded node has several masters, each with some of the keys. See redisnode.Cluster.
-type sharded interface {
-	ShardOf(key string) (addr string)
-	Masters() (addrs []string)
-	WatchLogins(report func(addr string, err error))
-}
-
 // Route identifies the servers that store key. All keys have the route "", unless a node is sharded.
 // The key "" stands for no particular key, and always has that route.
 func (s *Set) Route(key string) string {
