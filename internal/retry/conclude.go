@@ -84,16 +84,17 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 		return false, own, own != nil
 	}
 
-	heldHere, shared, stale := entry.Obstacle() // includes the failures of this loop
-	switch busy := entry.Busy(); {
-	case busy && (shared == nil || shared.Class != Held || stale):
+	obstacle := entry.Obstacle()
+	shared := obstacle.Failure // may be a failure of this loop
+	switch {
+	case obstacle.Busy && (shared == nil || shared.Class != Held || obstacle.Stale):
 		// The lock was in use after the shared failure, which names no current holder.
-		return heldHere, l.inUse(), true
-	case shared == nil, stale && l.earlier != nil:
+		return obstacle.Held, l.inUse(), true
+	case shared == nil, obstacle.Stale && l.earlier != nil:
 		// The wait list has learned nothing since this caller joined it.
-		return heldHere, own, own != nil
+		return obstacle.Held, own, own != nil
 	default:
-		return heldHere, shared, !stale || shared.watched
+		return obstacle.Held, shared, !obstacle.Stale || shared.watched
 	}
 }
 
