@@ -27,7 +27,7 @@ func (l *Loop) conclude() *Failure {
 	case latest.Class == Held:
 		return latest
 	default:
-		return l.cutShort(*latest)
+		return l.classifyInconclusive(*latest)
 	}
 }
 
@@ -58,8 +58,8 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 	return &Failure{Class: NoQuorum, Name: f.Name, Replies: replies, Guarded: f.Guarded}
 }
 
-// cutShort gives a class to an inconclusive vote that the call had no time to repeat.
-func (l *Loop) cutShort(f Failure) *Failure {
+// classifyInconclusive gives a class to an inconclusive vote that the call had no time to repeat.
+func (l *Loop) classifyInconclusive(f Failure) *Failure {
 	maySkip := !l.planner.Wait || l.planner.SkipHeld // the caller may skip its job on Held, so it needs a known holder
 	switch {
 	case f.Unconfirmed && l.planner.Confirm:

@@ -14,11 +14,11 @@ func TestAKeyThatVanishedFromTheOnlyNodeIsNoReasonToSkipAJob(t *testing.T) {
 	vanished.Replies[0].Vote = node.VoteForeign
 
 	var loop Loop
-	assert.NotEqual(t, Held, loop.cutShort(vanished).Class, "a Try call")
+	assert.NotEqual(t, Held, loop.classifyInconclusive(vanished).Class, "a Try call")
 
 	loop.planner.Wait = true
-	assert.Equal(t, Held, loop.cutShort(vanished).Class)
+	assert.Equal(t, Held, loop.classifyInconclusive(vanished).Class)
 
 	loop.planner.SkipHeld = true
-	assert.NotEqual(t, Held, loop.cutShort(vanished).Class)
+	assert.NotEqual(t, Held, loop.classifyInconclusive(vanished).Class)
 }

@@ -21,8 +21,11 @@
 //
 // # Fairness
 //
-// After its release has woken another client, a client yields. For at least a second, its
-// Acquire queues without trying first. Calls that do not queue wait until 10 ms after that release.
+// After its release has woken another client, a client yields in two ways:
+//
+//   - For at least a second, its Acquire queues without trying first.
+//   - Its calls that do not queue wait until 10 ms after that release.
+//
 // A waiter that loses the attempt after its grant returns to the front of the queue. Its delay
 // before that grows only while the same keys are in its way.
 // A waiter that gives up before its attempt leaves its place to the next caller of its client.
