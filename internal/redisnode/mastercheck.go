@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -107,7 +108,7 @@ func (c *conn) checkMaster(began time.Time) {
 		s.mu.Unlock()
 		c.wakeMasterWaiters()
 
-		if sleep(c.ctx, masterCheckInterval) != nil {
+		if wait.For(c.ctx, masterCheckInterval) != nil {
 			return
 		}
 		began = time.Now()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 const (
@@ -73,7 +74,7 @@ func (c *Cluster) awaitReload(ctx context.Context) error {
 
 func (c *Cluster) load() {
 	var slots cluster.Map
-	err := sleep(c.closeCtx, time.Until(c.view.Load().at.Add(jitter(reloadPause))))
+	err := wait.For(c.closeCtx, time.Until(c.view.Load().at.Add(jitter(reloadPause))))
 	if err == nil {
 		slots, err = c.readMap(c.closeCtx)
 	}
