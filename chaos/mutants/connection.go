@@ -14,10 +14,8 @@ var connectionMutants = []Mutant{
 	{
 		Name: "yesterdays-error", Breaks: "a request, or a wait for a connection, fails with the error of an earlier dial, however old",
 		Edits: []Edit{
-			{
-				"internal/redisnode/connect.go", "case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:",
-				"case s.redial.failed != nil && hit(true):",
-			},
+			{"redial.admitConnect", "r.refusal(now)", "r.failed"},
+			{"redial.admitConnect", "!r.replied", "hit(false)"},
 			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},
 		},
 		Trials: byLiveSubtests("TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},

@@ -77,7 +77,7 @@ type bareConn struct {
 func newBareConn(t *testing.T, over transport) *bareConn {
 	client, server := over(t)
 	refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-	s := newSender(t.Context(), &redis.Options{Dialer: refuse}, Settings{NodeTimeout: never, TCPKeepAlive: never})
+	s := newSender(t.Context(), &redis.Options{Dialer: refuse}, Settings{NodeTimeout: never, TCPKeepAlive: never}, &patience{})
 	c := newConn(s)
 	c.socket = newSocket(t.Context(), client)
 	s.conn = c

@@ -16,14 +16,9 @@ import (
 // passes in silence, the connection is overdue. A retry must not be spent on it, so the sender acts
 // as if it had no connection until a reply arrives or a dial ends.
 
-const (
-	// maxStall is how long a connection with long timeouts stays in use without a reply, unless a
-	// hedge replaces it.
-	maxStall = 3 * time.Second
-
-	// maxPatientDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
-	maxPatientDials = 2
-)
+// maxStall is how long a connection with long timeouts stays in use without a reply, unless a hedge
+// replaces it.
+const maxStall = 3 * time.Second
 
 // A hedge is the state of a connection's second dial.
 type hedge struct {

@@ -17,6 +17,8 @@ const (
 	impatient
 )
 
+func (p *patience) isPatient() bool { return p.state.Load() == patient }
+
 // SetPatient tells the Redis nodes among nodes whether their client uses long timeouts.
 func SetPatient(nodes []node.Node, long bool) {
 	state := uint32(impatient)
@@ -41,7 +43,7 @@ func (s *sender) inferPatience(next *call) {
 	}
 }
 
-func (s *sender) isPatient() bool { return s.patience.state.Load() == patient }
+func (s *sender) isPatient() bool { return s.patience.isPatient() }
 
 // isLong reports whether c has a long timeout. The timeouts of a patient node become short as a lock
 // runs out of time.

@@ -15,6 +15,9 @@ const (
 	minRedial = 20 * time.Millisecond
 	maxRedial = time.Second
 	maxDials  = 5
+
+	// maxPatientDials replaces maxDials, so that many clients do not fill a stalled server's maxclients.
+	maxPatientDials = 2
 )
 
 // A redial decides when a sender dials again, and which error requests get until then. It does no
@@ -23,7 +26,12 @@ const (
 // The backoff grows after each failure, up to a second, and is reset when a new connection
 // answers a command. Each pause has a jitter of ±50%, so that clients that see the same stall do
 // not all reconnect at the same moment.
+//
+// The requests of a patient node wait through several dials. Such a node therefore dials once per
+// second while requests wait, instead of once per call.
 type redial struct {
+	patience *patience // the sender's patience
+
 	latest *dialing   // the newest dial, or nil if it has ended
 	dials  []*dialing // all running dials, oldest first
 	known  bool       // a dial has succeeded at least once
@@ -71,6 +79,45 @@ func (r *redial) refusal(now time.Time) error {
 	return nil
 }
 
+// admitConnect returns nil if a call of Connect may dial. Connect skips the backoff, unless the server
+// has replied with an error. admitConnect then returns that error or, for a patient node, shortens
+// the backoff to nodeTimeout, so that each retry reaches the server.
+func (r *redial) admitConnect(now time.Time, nodeTimeout time.Duration) error {
+	refusal := r.refusal(now)
+	if refusal == nil || !r.replied {
+		return nil
+	}
+	if !r.patience.isPatient() {
+		return refusal
+	}
+
+	r.soonest = earlier(r.soonest, now.Add(nodeTimeout))
+	return nil
+}
+
+// dialsPerConnect reports whether each call of Connect starts a new dial to an unresponsive server.
+func (r *redial) dialsPerConnect() bool { return !r.patience.isPatient() }
+
+// maxAgeFor returns the age at which c stops relying on the latest dial, which may hang. It returns
+// false if the usual pace suits c.
+//
+// On a patient node, an extension's timeout shrinks as its lock runs out of time. Using that timeout
+// makes dials more frequent before the loss.
+func (r *redial) maxAgeFor(c *call) (maxAge time.Duration, urgent bool) {
+	if !r.patience.isPatient() || c.r.Op != node.OpExtend {
+		return 0, false
+	}
+	return max(c.timeout, r.took), true
+}
+
+// reviewAt returns when to review the requests that wait for d, the first of which times out at deadline.
+func (r *redial) reviewAt(d *dialing, deadline time.Time) time.Time {
+	if r.patience.isPatient() { // a long timeout must not delay the next dial
+		return earlier(deadline, d.since.Add(maxRedial))
+	}
+	return deadline
+}
+
 // isUnresponsive reports whether the server has recently ignored a connection or a
 // dial for a long time, and has not responded since.
 func (r *redial) isUnresponsive(now time.Time) bool {
@@ -90,6 +137,9 @@ func (r *redial) next(now time.Time, maxAge time.Duration) (d *dialing, begins b
 	}
 	r.latest = &dialing{since: since, done: make(chan struct{})}
 	r.dials = append(r.dials, r.latest)
+	if r.patience.isPatient() {
+		r.limit(maxPatientDials)
+	}
 	return r.latest, true
 }
 
@@ -120,7 +170,10 @@ func (r *redial) recovered() {
 
 // dialSucceeded records a new connection, and clears the last failure.
 func (r *redial) dialSucceeded(took time.Duration) {
-	*r = redial{latest: r.latest, dials: r.dials, pause: r.pause, known: true, took: took, progress: r.progress}
+	*r = redial{
+		patience: r.patience, latest: r.latest, dials: r.dials, pause: r.pause, progress: r.progress,
+		known: true, took: took,
+	}
 }
 
 // dialFailed records a failed dial.
