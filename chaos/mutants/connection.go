@@ -7,7 +7,7 @@ var connectionMutants = []Mutant{
 	{
 		Name: "silent-connections-trusted", Breaks: "a request is sent on a long-idle connection without a PING first",
 		Edits: []Edit{
-			{"internal/redisnode/conn.go", ">= c.sender.settings.pingAfterIdle()", ">= c.sender.settings.pingAfterIdle() && hit(false)"},
+			{"conn.needsPingLocked", ">= c.sender.settings.pingAfterIdle()", ">= c.sender.settings.pingAfterIdle() && hit(false)"},
 		},
 		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
@@ -16,7 +16,7 @@ var connectionMutants = []Mutant{
 		Edits: []Edit{
 			{"redial.admitConnect", "r.refusal(now)", "r.failed"},
 			{"redial.admitConnect", "!r.replied", "hit(false)"},
-			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},
+			{"redial.refusal", "&& now.Before(r.until)", "&& r.failed != nil"},
 		},
 		Trials: byLiveSubtests("TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
 	},
@@ -28,57 +28,57 @@ var connectionMutants = []Mutant{
 	{
 		Name: "network-error-taken-for-not-sent", Breaks: "a request whose connection ended before the reply counts as never sent",
 		Edits: []Edit{
-			{"internal/redisnode/conn.go", "node.VoteUnknown", "hit(node.VoteNotSent)"},
+			{"conn.fail", "node.VoteUnknown", "hit(node.VoteNotSent)"},
 		},
 		Trials: onWire("connections"), Killers: []string{check.CheckHygiene, check.CheckSkip},
 	},
 	{
 		Name: "idle-connections-trusted", Breaks: "the client does not notice that the server closed an idle connection",
 		Edits: []Edit{
-			{"internal/redisnode/reader.go", "c.fail(err)", "s.mu.Lock()\nidle := c.inFlight.len() == 0 && c.ctx.Err() == nil\ns.mu.Unlock()\nif idle && hit(true) {\n<-c.ctx.Done()\n}\nc.fail(err)"},
-			{"internal/redisnode/conn.go", "|| c.hasInput()", ""},
+			{"conn.readLoop", "c.fail(err)", "s.mu.Lock()\nidle := c.inFlight.len() == 0 && c.ctx.Err() == nil\ns.mu.Unlock()\nif idle && hit(true) {\n<-c.ctx.Done()\n}\nc.fail(err)"},
+			{"conn.needsPingLocked", "|| c.hasInput()", ""},
 		},
 		Trials: onWire("idle"), Killers: []string{check.CheckSkip, check.CheckResult},
 	},
 	{
 		Name: "timed-out-connection-kept", Breaks: "a connection that stays silent after a timeout is never replaced",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "dead = errSilent", "reached()"},
+			{"conn.expireInFlightLocked", "dead = errSilent", "reached()"},
 		},
 		Trials: byTransportTest("TestSilentConnectionIsReplacedWhileALongCallKeepsWaiting"), Killers: []string{killTest},
 	},
 	{
 		Name: "redial-pauses-stay-long", Breaks: "a reply from the server does not reset the reconnect backoff",
 		Edits: []Edit{
-			{"internal/redisnode/reader.go", "s.redial.pause = 0", "s.redial.pause = hit(s.redial.pause)"},
+			{"conn.answerLocked", "s.redial.pause = 0", "s.redial.pause = hit(s.redial.pause)"},
 		},
 		Trials: byLiveTest("TestPausesAreShortAgainAfterAnAnswer"), Killers: []string{killTest},
 	},
 	{
 		Name: "unanswered-ping-ignored", Breaks: "a connection whose PING times out is treated as healthy",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\nc.sender.changeLocked()\nc.wakeWriter()"},
+			{"conn.expireInFlightLocked", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\nc.sender.changeLocked()\nc.wakeWriter()"},
 		},
 		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
 	{
 		Name: "hung-dial-alone", Breaks: "no new dial starts while an earlier dial hangs",
 		Edits: []Edit{
-			{"internal/redisnode/redial.go", "now.Sub(r.latest.since) < maxAge", "(now.Sub(r.latest.since) < maxAge || hit(true))"},
+			{"redial.next", "now.Sub(r.latest.since) < maxAge", "(now.Sub(r.latest.since) < maxAge || hit(true))"},
 		},
 		Trials: byLiveSubtests("TestNodeThatComesBackCountsSoon", "./embedded"), Killers: []string{killTest},
 	},
 	{
 		Name: "timeout-closes-the-connection", Breaks: "a single late reply closes the connection",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "c.heard).Add(maxSilence)", "c.heard).Add(hit(0 * maxSilence))"},
+			{"conn.expireInFlightLocked", "c.heard).Add(maxSilence)", "c.heard).Add(hit(0 * maxSilence))"},
 		},
 		Trials: byTransportTest("TestLateReplyIsReportedAndKeepsTheConnection"), Killers: []string{killTest},
 	},
 	{
 		Name: "replaced-connection-not-observed", Breaks: "a connection that is replaced early is not monitored, so the client misses that the network still drops connections",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "c.observed = true", "c.observed = hit(false)"},
+			{"conn.expireLocked", "c.observed = true", "c.observed = hit(false)"},
 		},
 		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
 	},

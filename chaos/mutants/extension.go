@@ -53,7 +53,7 @@ var extensionMutants = []Mutant{
 	{
 		Name: "missing-key-extended", Breaks: "a node's reply that the key is missing counts as a vote for the extension",
 		Edits: []Edit{
-			{"internal/redisnode/answer.go", "{Vote: node.VoteAbsent}", "{Vote: hit(node.VoteYes)}"},
+			{"redisnode.answerOf", "{Vote: node.VoteAbsent}", "{Vote: hit(node.VoteYes)}"},
 		},
 		Trials: onWire("long-work", "restart-late"), Killers: []string{check.CheckOverlap},
 	},

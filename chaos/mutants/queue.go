@@ -73,7 +73,7 @@ var queueMutants = []Mutant{
 		Name: "swap-takes-any-key", Breaks: "a swap also replaces another client's key",
 		Edits: []Edit{
 			{"internal/redisnode/lua/swap.lua", "if found and found ~= ARGV[3] then\n", "if false then\n"},
-			{"internal/redisnode/answer.go", "n = -n", "n = hit(-n)"},
+			{"redisnode.answerOfInteger", "n = -n", "n = hit(-n)"},
 		},
 		Trials: byLiveTest("TestSwapReplacesItsOldValueAlone"), Killers: []string{killTest},
 	},
