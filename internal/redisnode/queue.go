@@ -15,7 +15,7 @@ import (
 )
 
 // turns tracks the requests that wait in the server's queues; see node.OpQueue. The server
-// publishes grants on a separate connection, the listener; see listen.go. A lost message is
+// publishes grants on a separate connection, the listener; see queue_listener.go. A lost message is
 // harmless: the request is answered when its wait ends, and the client then polls again.
 type turns struct {
 	sender  *sender

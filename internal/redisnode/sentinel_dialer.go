@@ -12,7 +12,7 @@ import (
 )
 
 // The Dialer of a go-redis failover client asks a Sentinel for the master and connects to it.
-// mastercheck.go uses it to notice a failover.
+// sentinel_failover.go uses it to notice a failover.
 
 // maxLookup outlasts the 45 s that go-redis's defaults need to replace a hung Sentinel.
 const maxLookup = time.Minute

@@ -21,7 +21,7 @@ const (
 // A call is one command, from the send queue until its reply.
 type call struct {
 	r       *node.Request // nil unless kind is requestCall
-	start   time.Time     // when the call was queued, and later when it was written; see deadline.go
+	start   time.Time     // when the call was queued, and later when it was written; see conn_timeout.go
 	timeout time.Duration
 	uptime  time.Duration // the server's uptime just before the call was written
 	seen    *observation  // nil unless hooks wait for the result
