@@ -15,6 +15,14 @@ var errBadReply = errors.New("unexpected reply")
 // executed.
 var badReply = node.Answer{Vote: node.VoteUnknown, Err: errBadReply}
 
+// notSent returns a VoteNotSent answer with err, or the zero Answer if err is nil.
+func notSent(err error) node.Answer {
+	if err == nil {
+		return node.Answer{}
+	}
+	return node.Answer{Vote: node.VoteNotSent, Err: err}
+}
+
 // answerOf interprets the reply to c. Each Lua script documents its replies.
 func answerOf(c *node.Command, reply resp.Value) node.Answer {
 	switch {

@@ -2,7 +2,6 @@ package redisnode
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,18 +188,6 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 		s.scheduleLocked(next)
 	}
 	return results
-}
-
-// dialTimeoutLocked returns the error of a request that timed out without a connection.
-func (s *sender) dialTimeoutLocked(now time.Time) error {
-	if s.redial.latest == nil || s.redial.lastDialError() != nil { // explainTimeoutLocked adds that error instead
-		return node.ErrTimeout
-	}
-	since := now.Sub(s.redial.latest.since).Round(time.Millisecond)
-	if since < 0 {
-		return fmt.Errorf("%w: connecting again in %v", node.ErrTimeout, -since)
-	}
-	return fmt.Errorf("%w: connecting for %v", node.ErrTimeout, since)
 }
 
 // deliver answers requests. s.mu must not be held.

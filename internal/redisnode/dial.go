@@ -231,3 +231,108 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	}
 	s.deliver(results)
 }
+
+// A dialStep is a completed round trip of a connection attempt. Steps distinguish a
+// distant server, which is worth waiting for, from an unresponsive server.
+type dialStep uint8
+
+const (
+	accepted dialStep = iota // the connection is open; the kernel does this even if the server hangs
+	replied                  // the server answered a handshake command
+)
+
+// progressKey is the context key of a func(dialStep). The callback travels in the
+// context because go-redis fixes the signature of a dialer.
+type progressKey struct{}
+
+func withProgress(ctx context.Context, report func(dialStep)) context.Context {
+	return context.WithValue(ctx, progressKey{}, report)
+}
+
+func progressOf(ctx context.Context) func(dialStep) {
+	if report, ok := ctx.Value(progressKey{}).(func(dialStep)); ok {
+		return report
+	}
+	return func(dialStep) {}
+}
+
+// dialProgressed restarts the timeouts of the callers that wait for a connection.
+func (s *sender) dialProgressed(step dialStep) {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	// A hung server accepts every parallel dial, which would postpone a long timeout again and again.
+	mayHang := s.redial.isUnresponsive(now) || len(s.redial.dials) > 1
+	if step == replied || !mayHang {
+		s.redial.progress = now
+	}
+}
+
+// Requests and Connect usually time out before the dial that they wait for. Only the Dialer's error
+// names the step that hangs, such as a DNS lookup, so each timeout includes the last dial's error.
+
+// dialErrorGrace is how long a Dialer may take to return its error after its deadline.
+const dialErrorGrace = 20 * time.Millisecond
+
+// A dialerError is an error from the Dialer, as opposed to the handshake.
+type dialerError struct{ error }
+
+func (e dialerError) Unwrap() error { return e.error }
+
+// lastDialError returns the Dialer's error if it caused the latest failure, and otherwise nil.
+func (r *redial) lastDialError() error {
+	var found dialerError
+	if errors.As(r.failed, &found) {
+		return found.error
+	}
+	return nil
+}
+
+// dialTimeoutLocked returns the error of a request that timed out without a connection.
+func (s *sender) dialTimeoutLocked(now time.Time) error {
+	if s.redial.latest == nil || s.redial.lastDialError() != nil { // explainTimeoutLocked adds that error instead
+		return node.ErrTimeout
+	}
+	since := now.Sub(s.redial.latest.since).Round(time.Millisecond)
+	if since < 0 {
+		return fmt.Errorf("%w: connecting again in %v", node.ErrTimeout, -since)
+	}
+	return fmt.Errorf("%w: connecting for %v", node.ErrTimeout, since)
+}
+
+// explainTimeoutLocked adds the likely cause to the error of a wait for a connection.
+func (s *sender) explainTimeoutLocked(timeout error) error {
+	timeout = s.provider.blameLocked(timeout)
+	dialErr := s.redial.lastDialError()
+	if dialErr == nil {
+		return timeout
+	}
+
+	step := "dial"
+	if IsSentinel(s.options) { // the error may be a bare timeout
+		step = "dial via Sentinel"
+	}
+	// The dial's error is not wrapped, because it is too old to classify this failure.
+	return fmt.Errorf("%w (last %s: %s)", timeout, step, dialErr.Error())
+}
+
+// awaitDialError waits briefly for a first dial that is about to time out. The caller that has started
+// that dial has almost the same deadline, and would otherwise just miss its error.
+func (s *sender) awaitDialError(ctx context.Context) {
+	var first *dialing
+	s.mu.Lock()
+	if s.redial.failed == nil && len(s.redial.dials) > 0 {
+		first = s.redial.dials[0]
+	}
+	s.mu.Unlock()
+	if first == nil || time.Since(first.since) < s.settings.ConnectTimeout-dialErrorGrace {
+		return
+	}
+
+	select {
+	case <-first.done:
+	case <-time.After(dialErrorGrace):
+	case <-ctx.Done():
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +22,48 @@ const sentinelMode = "$4\r\nmode\r\n$8\r\nsentinel\r\n"
 
 // errSentinel is a reply, so that it is not mistaken for a network failure or a TLS mismatch.
 const errSentinel replyError = "the server is a Sentinel; a Sentinel group needs the Go API with redis.NewFailoverClient"
+
+// open connects c. After the login, it loads the common scripts and, if the node reports
+// uptimes, sends INFO server in the same round trip.
+func (c *conn) open(ctx context.Context) (err error) {
+	s := c.sender
+	var unusable error
+	greet := func(ctx context.Context, client *redis.Client) error {
+		pipe := client.Conn().Pipeline()
+		loads := map[node.Op]*redis.StringCmd{}
+		for _, op := range loaded(s.settings.Fencing) {
+			loads[op] = pipe.ScriptLoad(ctx, sources[op])
+		}
+		var info *redis.StringCmd
+		if s.reportsUptime.Load() {
+			info = pipe.Info(ctx, "server")
+		}
+		_, err := pipe.Exec(ctx)
+		for op, load := range loads {
+			c.loadedLocked(op, load.Val(), load.Err()) // c is not shared yet
+		}
+		if info != nil {
+			c.process, unusable = parseProcess(info.Val(), info.Err(), s.clock.Now())
+		}
+		return err
+	}
+	if c.socket, err = s.open(ctx, s.lockOptions(), greet); err != nil {
+		return err
+	}
+	if _, _, rest := c.buffered(); !errors.Is(rest, resp.ErrIncomplete) {
+		unusable = errBadReply // a leftover reply would be matched to the first request
+	}
+	if unusable != nil {
+		c.cancel()
+		return s.openError(unusable)
+	}
+	s.observer.connected(c.scripts)
+	if p := s.provider; p != nil {
+		p.update(func() { p.refusal = nil })
+		c.wakeWriter() // the credentials may have changed during the handshake
+	}
+	return nil
+}
 
 // A greeting sends the first commands on a new connection.
 type greeting func(context.Context, *redis.Client) error
@@ -100,18 +141,6 @@ func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet gree
 	default:
 		return WithoutArguments(err)
 	}
-}
-
-// WithoutArguments removes the arguments that Redis quotes in its reply to an unknown command.
-// They can include a lock's token, a script or, if AUTH is disabled, the password.
-func WithoutArguments(err error) error {
-	var reply redis.Error
-	if errors.As(err, &reply) {
-		if text, _, quotes := strings.Cut(reply.Error(), ", with args beginning with"); quotes {
-			return replyError(text)
-		}
-	}
-	return err
 }
 
 // A lentSocket is the net.Conn that go-redis uses for the handshake. It returns one

@@ -29,6 +29,9 @@ var (
 	errWantsPlaintext = errors.New("the server does not speak TLS, the client does: use redis:// or no TLSConfig")
 )
 
+// A dialFunc is the type of redis.Options.Dialer.
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
 // dialer returns the dial function for a node with the given options.
 //
 // The default Dialer of go-redis is replaced only if opt has a TLSConfig. Otherwise that Dialer may
@@ -52,6 +55,44 @@ func dialer(opt *redis.Options, s Settings) dialFunc {
 		return withKeepAlive(interruptible(opt.Dialer), plain.KeepAliveConfig)
 	default:
 		return plain.DialContext
+	}
+}
+
+// interruptible returns a dialer that returns soon after its context ends. With TLS, the Dialer
+// of a failover client ignores the context, and by default waits for a hung master forever.
+func interruptible(dial dialFunc) dialFunc {
+	type dialed struct {
+		conn net.Conn
+		err  error
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		results := make(chan dialed)
+		abandoned := make(chan struct{})
+		defer close(abandoned)
+		go func() {
+			conn, err := dial(ctx, network, addr)
+			select {
+			case results <- dialed{conn, err}:
+			case <-abandoned:
+				if err == nil {
+					_ = conn.Close()
+				}
+			}
+		}()
+
+		select {
+		case result := <-results:
+			return result.conn, result.err
+		case <-ctx.Done():
+		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the dial's own error names what timed out
+			select {
+			case result := <-results:
+				return result.conn, result.err
+			case <-time.After(dialErrorGrace):
+			}
+		}
+		return nil, ctx.Err()
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -155,5 +156,35 @@ func TestConnectDialsAlthoughItsContextHasEnded(t *testing.T) {
 		require.ErrorIs(t, f.Connect(ctx), context.Canceled)
 		time.Sleep(time.Second)
 		assert.True(t, f.Ready())
+	})
+}
+
+// endsAfterCheck is a context that is cancelled just after the first call of Err.
+type endsAfterCheck struct {
+	context.Context
+	cancel context.CancelFunc
+}
+
+func (c endsAfterCheck) Err() error {
+	defer c.cancel()
+	return c.Context.Err()
+}
+
+// The client cancels Connect as soon as the other nodes form a quorum.
+func TestConnectDialsEvenIfItsContextEndsJustAfterItBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Int32
+		n := redisnode.New(&redis.Options{Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			dials.Add(1)
+			<-ctx.Done()
+			return nil, errors.New("no route")
+		}}, redisnode.Settings{NodeTimeout: time.Second, ConnectTimeout: time.Minute})
+		defer n.Close()
+
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		assert.ErrorIs(t, n.Connect(endsAfterCheck{ctx, cancel}), context.Canceled)
+		synctest.Wait()
+		assert.EqualValues(t, 1, dials.Load())
 	})
 }

@@ -28,6 +28,23 @@ func isReply(err error) bool {
 	return errors.As(err, &reply)
 }
 
+// WithoutArguments removes the arguments that Redis quotes in its reply to an unknown command.
+// They can include a lock's token, a script or, if AUTH is disabled, the password.
+func WithoutArguments(err error) error {
+	var reply redis.Error
+	if errors.As(err, &reply) {
+		if text, _, quotes := strings.Cut(reply.Error(), ", with args beginning with"); quotes {
+			return replyError(text)
+		}
+	}
+	return err
+}
+
+func isTimeout(err error) bool {
+	var netErr net.Error
+	return errors.As(err, &netErr) && netErr.Timeout()
+}
+
 // nodeError replaces a network timeout with node.ErrTimeout.
 func nodeError(err error) error {
 	if isTimeout(err) {
@@ -105,6 +122,14 @@ var loginReplies = []string{
 	"NOAUTH", "WRONGPASS", "ERR invalid password", "ERR AUTH", "ERR Client sent AUTH", "ERR operation not permitted",
 }
 
+// IsRefusedLogin reports whether err says that the server rejected the client's credentials.
+// With a credentials provider, such an error does not wrap node.ErrConfig.
+func IsRefusedLogin(err error) bool { return hasReply(err, loginReplies) }
+
+// IsDenied reports whether err says that the user lacks a permission. Such an error wraps
+// node.ErrConfig only after a new connection has received the same denial.
+func IsDenied(err error) bool { return hasReply(err, deniedReplies) }
+
 // scriptFailed is the prefix with which Redis before version 7 wraps the error of a command in a
 // script, as in "ERR Error running script (call to f_...): @user_script:1: -NOPERM ...".
 const scriptFailed = "ERR Error running script"
@@ -178,8 +203,3 @@ func isTLSConfig(err error) bool {
 }
 
 func isAlert(err *net.OpError) bool { return err.Op == "remote error" || err.Op == "local error" }
-
-// asksProvider reports whether each connection asks a provider for its credentials.
-func asksProvider(opt *redis.Options) bool {
-	return opt.CredentialsProvider != nil || opt.CredentialsProviderContext != nil || opt.StreamingCredentialsProvider != nil
-}

@@ -88,14 +88,6 @@ func (t *turns) send(r *node.Request) {
 	}
 }
 
-// notSent returns a VoteNotSent answer with err, or the zero Answer if err is nil.
-func notSent(err error) node.Answer {
-	if err == nil {
-		return node.Answer{}
-	}
-	return node.Answer{Vote: node.VoteNotSent, Err: err}
-}
-
 // enqueueLocked hands r to the sender, which passes its answer to replied.
 func (t *turns) enqueueLocked(r *node.Request) error {
 	err := t.sender.enqueue(newCall(r, time.Now()))

@@ -134,8 +134,3 @@ type pipedReads struct {
 }
 
 func (p pipedReads) Write(b []byte) (int, error) { return p.w.Write(b) }
-
-func isTimeout(err error) bool {
-	var netErr net.Error
-	return errors.As(err, &netErr) && netErr.Timeout()
-}
