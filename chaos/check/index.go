@@ -1,6 +1,7 @@
 package check
 
 import (
+	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -16,6 +17,10 @@ type index struct {
 	interrupts  map[int]string        // the marks of package interrupt, by call number
 	maskedSteps map[int]history.Spans // each node's clock steps; empty without the loss guard
 
+	// These maps are built on first use. All checks share them, and must not modify them.
+	keysByToken  func() map[string][]history.Key
+	ticketDuties func() map[string]duty
+
 	results []checked // the results of the checks that have run
 	skipped string    // why the running check does not apply; see lacks
 }
@@ -23,6 +28,9 @@ type index struct {
 func newIndex(h *history.History) *index {
 	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}}
 	x.disrupted, x.maskedSteps = newDisruptions(x.Intervals), maskedSteps(x.Intervals)
+	x.keysByToken = sync.OnceValue(x.groupKeysByToken)
+	x.ticketDuties = sync.OnceValue(x.findTicketDuties)
+
 	for i := range x.Events {
 		switch e := &x.Events[i]; {
 		case e.Kind == history.Started:
@@ -32,6 +40,14 @@ func newIndex(h *history.History) *index {
 		}
 	}
 	return x
+}
+
+func (x *index) groupKeysByToken() map[string][]history.Key {
+	by := map[string][]history.Key{}
+	for _, k := range x.Keys() {
+		by[k.Token] = append(by[k.Token], k)
+	}
+	return by
 }
 
 // callOf returns the acquire call of a hold interval, or a zero Call if the call is unknown.

@@ -54,8 +54,8 @@ type duty struct {
 	detached time.Duration // when Detach returned, for the key of a ticket
 }
 
-// ticketDuties returns which client must delete the keys of each ticket, by the ticket's token.
-func (x *index) ticketDuties() map[string]duty {
+// findTicketDuties returns which client must delete the keys of each ticket, by the ticket's token.
+func (x *index) findTicketDuties() map[string]duty {
 	duties := map[string]duty{}
 	for i := range x.Events {
 		switch e := &x.Events[i]; e.Kind {

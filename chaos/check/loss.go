@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -32,7 +31,6 @@ func (x *index) losses() Findings {
 			Text: fmt.Sprintf("the lock %q of %s (token %s) %s", b.Name, history.Owner(b.Client), short(b.Token), what),
 		})
 	}
-	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
 		switch {
@@ -49,7 +47,7 @@ func (x *index) losses() Findings {
 			add(b, fmt.Sprintf("expired %v earlier after an extension", b.MovedBack))
 		case b.Ended == history.Lost && x.Watched && b.To < b.Until-x.margin():
 			kept := 0
-			for _, k := range keys()[b.Token] {
+			for _, k := range x.keysByToken()[b.Token] {
 				if k.From <= b.To-x.Timeout-time.Millisecond && k.To > b.To {
 					kept++
 				}
@@ -60,14 +58,6 @@ func (x *index) losses() Findings {
 		}
 	}
 	return wrong
-}
-
-func (x *index) keysByToken() map[string][]history.Key {
-	by := map[string][]history.Key{}
-	for _, k := range x.Keys() {
-		by[k.Token] = append(by[k.Token], k)
-	}
-	return by
 }
 
 // timerSlack is how late the timers of simulated clients may fire.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -37,7 +36,6 @@ func (x *index) outages() (wrong Findings) {
 	o := outageCheck{
 		index:   x,
 		healthy: x.healthyNodes(x.inFlight()),
-		keys:    sync.OnceValue(x.keysByToken),
 	}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -84,7 +82,6 @@ func (x *index) endedBeforeReplies(e *history.Event, called history.Span) bool {
 type outageCheck struct {
 	*index
 	healthy func(client int, s history.Span) []int
-	keys    func() map[string][]history.Key // by token
 }
 
 // ifAll returns nil unless nodes has every node.
@@ -98,7 +95,7 @@ func (o outageCheck) ifAll(nodes []int) []int {
 // acquiring returns the nodes on which the call c, which ended with e, could rely.
 func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	called := history.Span{From: c.From, To: e.At}
-	mayHaveBeenDelayed := o.wasInterrupted(c) && o.LossWindow > 0 && o.hadQuorum(c, c.From-o.inFlight(), o.keys())
+	mayHaveBeenDelayed := o.wasInterrupted(c) && o.LossWindow > 0 && o.hadQuorum(c, c.From-o.inFlight(), o.keysByToken())
 	if mayHaveBeenDelayed && e.Text == interrupt.Delayed {
 		return nil // a quorum is not enough for the loss guard; see QuorumError.Need
 	}
@@ -193,7 +190,7 @@ func (o outageCheck) releasing(e *history.Event, b *history.Belief) []int {
 // keptUntilReleased reports whether the node had the key at the start of the release that ended with
 // e, and the key did not expire during that call.
 func (o outageCheck) keptUntilReleased(node int, e *history.Event) bool {
-	return slices.ContainsFunc(o.keys()[e.Token], func(k history.Key) bool {
+	return slices.ContainsFunc(o.keysByToken()[e.Token], func(k history.Key) bool {
 		expired := k.Ended == "" && k.To < e.At
 		return k.Node == node && k.From <= e.Called && k.To >= e.Called && !expired
 	})
@@ -201,7 +198,7 @@ func (o outageCheck) keptUntilReleased(node int, e *history.Event) bool {
 
 // kept reports whether the node had the token's key without interruption between two times.
 func (o outageCheck) kept(node int, token string, from, to time.Duration) bool {
-	return slices.ContainsFunc(o.keys()[token], func(k history.Key) bool {
+	return slices.ContainsFunc(o.keysByToken()[token], func(k history.Key) bool {
 		return k.Node == node && k.From <= from && k.To >= to
 	})
 }

@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"sync"
 
 	"github.com/quorumlock/redlock/chaos/history"
 )
@@ -70,7 +69,6 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
-	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Events {
 		e := &x.Events[i]
 		called := ends.firstRelease(e)
@@ -82,7 +80,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 			continue
 		}
 		kept := map[int]bool{}
-		for _, k := range keys()[e.Token] {
+		for _, k := range x.keysByToken()[e.Token] {
 			lost := k.Ended == "" && k.To < e.At // the key vanished during the release
 			if k.From <= b.From && k.To > called && !lost {
 				kept[k.Node] = true
