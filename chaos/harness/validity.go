@@ -61,22 +61,20 @@ func (c *checker) undelayedCall() string {
 		return ""
 	}
 
-	succeeded, delayed := map[bool]bool{}, map[bool]bool{} // by IsExtension
-	for _, claim := range c.claims {
-		succeeded[claim.IsExtension] = true
-		for _, f := range c.Faults {
-			affectsClient := f.Client == 0 || f.Client == claim.Client
-			if f.Fault == plan.Slow && affectsClient && f.From <= claim.Call.From && claim.Call.To <= f.To {
-				delayed[claim.IsExtension] = true
-			}
-		}
-	}
-
+	acquisitions, extensions := explain.CountClaims(c.claims, c.wasDelayed)
 	switch {
-	case !delayed[false]:
+	case acquisitions.Matching == 0:
 		return "acquisition"
-	case succeeded[true] && !delayed[true]:
+	case extensions.Total > 0 && extensions.Matching == 0:
 		return "extension"
 	}
 	return ""
+}
+
+// wasDelayed reports whether a fault delayed replies to the claim's client throughout its call.
+func (c *checker) wasDelayed(claim explain.Claim) bool {
+	return slices.ContainsFunc(c.Faults, func(f history.Episode) bool {
+		affectsClient := f.Client == 0 || f.Client == claim.Client
+		return f.Fault == plan.Slow && affectsClient && f.From <= claim.Call.From && claim.Call.To <= f.To
+	})
 }

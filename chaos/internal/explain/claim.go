@@ -142,14 +142,27 @@ func Overstated(run *history.Intervals, t *Transcript, claims []Claim) (Claim, *
 
 // countOverstated returns a sentence that counts the acquisitions and extensions that claimed too much.
 func countOverstated(claims []Claim) string {
-	all, overstated := map[bool]int{}, map[bool]int{} // by IsExtension
+	acquisitions, extensions := CountClaims(claims, func(c Claim) bool { return c.Excess() > 0 })
+	return fmt.Sprintf("The claim was too long after %s of %s, and after %s of %s.",
+		words.Thousands(acquisitions.Matching), words.Plural(acquisitions.Total, "acquisition"),
+		words.Thousands(extensions.Matching), words.Plural(extensions.Total, "extension"))
+}
+
+// A ClaimCount is the number of claims after one kind of call, and how many of them match a condition.
+type ClaimCount struct{ Total, Matching int }
+
+// CountClaims counts the claims after acquisitions and after extensions separately.
+func CountClaims(claims []Claim, matches func(Claim) bool) (acquisitions, extensions ClaimCount) {
 	for _, c := range claims {
-		all[c.IsExtension]++
-		if c.Excess() > 0 {
-			overstated[c.IsExtension]++
+		count := &acquisitions
+		if c.IsExtension {
+			count = &extensions
+		}
+
+		count.Total++
+		if matches(c) {
+			count.Matching++
 		}
 	}
-	return fmt.Sprintf("The claim was too long after %s of %s, and after %s of %s.",
-		words.Thousands(overstated[false]), words.Plural(all[false], "acquisition"),
-		words.Thousands(overstated[true]), words.Plural(all[true], "extension"))
+	return acquisitions, extensions
 }
