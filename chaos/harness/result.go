@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/about"
 	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/internal/rules"
@@ -120,9 +119,9 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),
 		Marks: publish.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
 		Stderr: rec.work.Stderr, Commit: publish.Commit(), Explanation: checks.explanation,
-		Pace: hint, // the terminal shows only the start of the reason
+		Pace:        hint, // the terminal shows only the start of the reason
+		Description: s.Description,
 	}
-	*about.Of(&input) = about.Text(s.Description)
 
 	// Explain the failure that decides the verdict. An expected safety violation is not that failure.
 	failsForLiveness := expectsViolation && checks.explanation != nil

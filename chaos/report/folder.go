@@ -109,7 +109,7 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 		lines := json.NewEncoder(w)
 		lines.SetIndent("", "  ")
 		lines.SetEscapeHTML(false)
-		return lines.Encode(storedSummary{summary, string(run.description)})
+		return lines.Encode(storedSummary{summary, run.Description})
 	})
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/about"
 )
 
 // A Run is a finished run and its findings.
@@ -38,12 +37,9 @@ type Run struct {
 	// Pace describes how much faults of a minority reduced the grant rate. It is "" if unknown.
 	Pace string
 
-	// description is that of the scenario. Other packages set it with [about.Of].
-	description
+	// Description is the description of the scenario, for the page and summary.json. It may be empty.
+	Description string
 }
-
-// description lets Run embed an [about.Text] without exporting the field.
-type description = about.Text
 
 // An Explanation shows what led to a violation.
 type Explanation struct {
