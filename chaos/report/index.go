@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/internal/page"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -24,7 +24,7 @@ import (
 var indexTemplate string
 
 // generator marks the pages that this package may replace.
-const generator = `<meta name="generator" content="` + Maker + `">`
+const generator = `<meta name="generator" content="` + page.Generator + `">`
 
 // Limits on the findings and the stderr output that a page shows.
 const (
@@ -68,8 +68,8 @@ func checkIndex(path string) error {
 	return err
 }
 
-// A page is the input of the template.
-type page struct {
+// An indexPage is the input of the template.
+type indexPage struct {
 	Exit     int
 	Reason   string
 	Sections []pageSection
@@ -85,7 +85,7 @@ type pageSection struct {
 
 // index writes the folder's page from the files of the sections.
 func (f *Folder) index(exit int, reason string, sections []Section) error {
-	p := page{exit, reason, make([]pageSection, len(sections))}
+	p := indexPage{exit, reason, make([]pageSection, len(sections))}
 	for i, s := range sections {
 		if p.Sections[i].Section = s; s.Folder == "" {
 			continue
@@ -94,13 +94,13 @@ func (f *Folder) index(exit int, reason string, sections []Section) error {
 			return err
 		}
 	}
-	t := template.Must(template.New("").Funcs(template.FuncMap{
+	t := page.Template(indexTemplate, template.FuncMap{
 		"counts": (*Summary).found, "checkCounts": (*Summary).checkCounts, "grouped": grouped,
 		"verified": (*Attack).verified, "duration": (*Attack).duration, "recovery": (*Attack).slowestRecovery,
 		"finding": (*Finding).line, "first": func(all []Finding) []Finding { return all[:min(len(all), pageFindings)] },
-		"clean": words.Clean, "word": verdict.Word, "owner": history.Owner,
+		"owner":   history.Owner,
 		"seconds": func(ms float64) float64 { return ms / 1000 }, "next": func(i int) int { return i + 1 },
-	}).Parse(indexTemplate))
+	})
 	return f.file(IndexFile, func(w io.Writer) error { return t.Execute(w, p) })
 }
 

@@ -3,13 +3,11 @@ package rules
 import (
 	"bytes"
 	_ "embed"
-	"html/template"
 	"os"
 	"path/filepath"
 
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/internal/page"
 	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
 )
 
 //go:embed page.html.tmpl
@@ -36,11 +34,8 @@ type Link struct {
 
 // Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.
 func (p *Page) Write(folder string) error {
-	t := template.Must(template.New("").Funcs(template.FuncMap{
-		"clean": words.Clean, "word": verdict.Word, "maker": func() string { return report.Maker },
-	}).Parse(pageTemplate))
 	var text bytes.Buffer
-	if err := t.Execute(&text, p); err != nil {
+	if err := page.Template(pageTemplate, nil).Execute(&text, p); err != nil {
 		return err
 	}
 

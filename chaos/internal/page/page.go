@@ -1,0 +1,34 @@
+// Package page defines the layout that all HTML reports share: the head, the base styles and the
+// banner with the verdict.
+package page
+
+import (
+	_ "embed"
+	"html/template"
+
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// Generator is the content of every page's "generator" meta tag. Package report replaces only pages
+// with that tag.
+const Generator = "github.com/quorumlock/redlock/chaos"
+
+//go:embed layout.html.tmpl
+var layout string
+
+// Template returns the layout filled with content, which must define the templates "title", "style"
+// and "body". The template's data must have the fields Exit and Reason. Template panics if content
+// does not parse.
+//
+// In addition to funcs, content may call "clean" ([words.Clean]) and "word" ([verdict.Word]). The
+// template "status" gives the CSS class for an exit status.
+func Template(content string, funcs template.FuncMap) *template.Template {
+	t := template.New("layout").Funcs(template.FuncMap{
+		"clean":     words.Clean,
+		"word":      verdict.Word,
+		"generator": func() string { return Generator },
+	})
+	t = template.Must(t.Parse(layout))
+	return template.Must(t.Funcs(funcs).Parse(content))
+}
