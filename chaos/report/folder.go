@@ -114,7 +114,9 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 	if err != nil {
 		return err
 	}
-	return f.index(run.Exit, run.Reason, []Section{{Folder: "."}})
+	return f.file(IndexFile, func(w io.Writer) error {
+		return renderIndex(w, f.path, run.Exit, run.Reason, []Section{{Folder: "."}})
+	})
 }
 
 // picture writes a picture. If write is nil, it removes the picture left by an earlier run.

@@ -43,12 +43,20 @@ type Section struct {
 // verdict for the exit status, and shows the sections. An index.html that is not from a report is
 // refused with ErrNotOurs.
 func WriteIndex(path string, exit int, reason string, sections []Section) error {
+	return WritePage(path, func(w io.Writer) error { return renderIndex(w, path, exit, reason, sections) })
+}
+
+// WritePage is like [WriteIndex], but render supplies the HTML. If render fails, the earlier page
+// remains. A later report replaces the page only if it contains the tag
+//
+//	<meta name="generator" content="github.com/quorumlock/redlock/chaos">
+func WritePage(path string, render func(io.Writer) error) error {
 	err := cmp.Or(os.MkdirAll(path, 0o777), checkIndex(path))
 	if summary := filepath.Join(path, SummaryFile); err == nil && checkSummary(summary) == nil {
 		err = os.Remove(summary) // an earlier run's summary would seem to describe this run
 	}
 	if err == nil {
-		err = (&Folder{path}).index(exit, reason, sections)
+		err = (&Folder{path}).file(IndexFile, render)
 	}
 	if err != nil {
 		return fmt.Errorf("report: %s: %w", path, err)
@@ -83,14 +91,14 @@ type pageSection struct {
 	Files         []string
 }
 
-// index writes the folder's page from the files of the sections.
-func (f *Folder) index(exit int, reason string, sections []Section) error {
+// renderIndex writes the page of the folder path to w, from the files of the sections.
+func renderIndex(w io.Writer, path string, exit int, reason string, sections []Section) error {
 	p := indexPage{exit, reason, make([]pageSection, len(sections))}
 	for i, s := range sections {
 		if p.Sections[i].Section = s; s.Folder == "" {
 			continue
 		}
-		if err := p.Sections[i].load(filepath.Join(f.path, s.Folder)); err != nil {
+		if err := p.Sections[i].load(filepath.Join(path, s.Folder)); err != nil {
 			return err
 		}
 	}
@@ -101,7 +109,7 @@ func (f *Folder) index(exit int, reason string, sections []Section) error {
 		"owner":   history.Owner,
 		"seconds": func(ms float64) float64 { return ms / 1000 }, "next": func(i int) int { return i + 1 },
 	})
-	return f.file(IndexFile, func(w io.Writer) error { return t.Execute(w, p) })
+	return t.Execute(w, p)
 }
 
 // load reads the report in the folder path. The timeline and stderr are optional.

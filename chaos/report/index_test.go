@@ -86,6 +86,15 @@ func TestOnlyAPageOfAReportIsReplaced(t *testing.T) {
 	assert.Equal(t, "mine", read(t, path, report.IndexFile))
 }
 
+func TestAPageThatFailsToRenderLeavesTheEarlierPage(t *testing.T) {
+	path := t.TempDir()
+	require.NoError(t, report.WriteIndex(path, 2, "not finished", nil))
+
+	err := report.WritePage(path, func(io.Writer) error { return assert.AnError })
+	require.ErrorIs(t, err, assert.AnError)
+	assert.Contains(t, read(t, path, report.IndexFile), "not finished")
+}
+
 func TestTheTerminalGroupsTheChecksOfAPlanAndListsThoseOfAScenario(t *testing.T) {
 	run := checked()
 	text := func() string {

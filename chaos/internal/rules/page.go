@@ -1,10 +1,8 @@
 package rules
 
 import (
-	"bytes"
 	_ "embed"
-	"os"
-	"path/filepath"
+	"io"
 
 	"github.com/quorumlock/redlock/chaos/internal/page"
 	"github.com/quorumlock/redlock/chaos/report"
@@ -34,13 +32,6 @@ type Link struct {
 
 // Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.
 func (p *Page) Write(folder string) error {
-	var text bytes.Buffer
-	if err := page.Template(pageTemplate, nil).Execute(&text, p); err != nil {
-		return err
-	}
-
-	if err := report.WriteIndex(folder, p.Exit, p.Reason, nil); err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(folder, report.IndexFile), text.Bytes(), 0o666)
+	t := page.Template(pageTemplate, nil)
+	return report.WritePage(folder, func(w io.Writer) error { return t.Execute(w, p) })
 }
