@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,9 +14,28 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
+// conformanceMode runs a list of scenarios that includes the set "conformance", and reports the result
+// for each rule of Redlock.
+type conformanceMode struct{ *scenarioMode }
+
+func (m conformanceMode) run(ctx context.Context) (outcome, error) {
+	o, runErr := m.runEach(ctx, m.runBriefly)
+	if runErr == nil {
+		return m.reportRules(o)
+	}
+	if m.runs[0].result == nil { // there is nothing to report yet
+		return o, runErr
+	}
+
+	// An unfinished run still reports the rules, because users interrupt it when they see a failure.
+	fmt.Fprintln(m.out)
+	o, reportErr := m.reportRules(o)
+	return o, errors.Join(runErr, reportErr)
+}
+
 // runBriefly runs the scenario with the given index, and prints its progress, its verdict and the
 // explanation of a failure.
-func (m *scenarioMode) runBriefly(ctx context.Context, i int, folder string) (outcome, error) {
+func (m conformanceMode) runBriefly(ctx context.Context, i int, folder string) (outcome, error) {
 	if i == 0 {
 		m.say("Checking %s against the rules of Redlock, on backend %s.\n", m.config.Name, m.config.Backend)
 	}
@@ -39,7 +59,7 @@ func (m *scenarioMode) runBriefly(ctx context.Context, i int, folder string) (ou
 
 // reportRules prints the result for each rule of Redlock, and writes the page. It returns the outcome
 // of all scenarios with the rules added.
-func (m *scenarioMode) reportRules(o outcome) (outcome, error) {
+func (m conformanceMode) reportRules(o outcome) (outcome, error) {
 	page := rules.Page{Lock: m.config.Name, Exit: o.status}
 	var runs []rules.Run
 	for _, c := range m.skipped {

@@ -86,7 +86,7 @@ func reportConformance(t *testing.T, status int, checks ...check.Outcome) (o out
 	folder := t.TempDir()
 	_, mode, err := parseMode("-scenario", "conformance", "-out", folder)
 	require.NoError(t, err)
-	m := mode.(*scenarioMode)
+	m := conformanceMode{mode.(*scenarioMode)}
 	require.NoError(t, m.load())
 
 	var text strings.Builder

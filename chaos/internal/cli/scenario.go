@@ -155,11 +155,12 @@ func (m *scenarioMode) run(ctx context.Context) (outcome, error) {
 	switch {
 	case m.check:
 		return outcome{status: exitPass}, m.print()
+	case slices.Contains(m.sets, setConformance):
+		return conformanceMode{m}.run(ctx)
 	case len(m.sets) > 0 || len(m.runs) > 1:
 		return m.runList(ctx)
 	}
-	m.introduce(&m.runs[0])
-	return m.runOne(ctx, &m.runs[0], m.reportPath(m.runs[0].name), m.out)
+	return m.runVerbosely(ctx, 0, m.reportPath(m.runs[0].name))
 }
 
 // print prints each scenario as a YAML document, followed by its schedule as comments.
@@ -192,6 +193,13 @@ func describeStep(s *plan.Step) string {
 		parts = append(parts, "the holder")
 	}
 	return strings.Join(parts, ", ")
+}
+
+// runVerbosely runs the scenario with the given index, and prints its description and all its tables.
+func (m *scenarioMode) runVerbosely(ctx context.Context, i int, folder string) (outcome, error) {
+	r := &m.runs[i]
+	m.introduce(r)
+	return m.runOne(ctx, r, folder, m.out)
 }
 
 // introduce says which scenario is about to run.

@@ -94,9 +94,39 @@ func (m *scenarioMode) reasonToSkipSets(first *scenarioRun) string {
 	return ""
 }
 
-// runList runs the scenarios in order, and writes an index page for all of them. It stops at the
-// first scenario that cannot run, unless the backend lacks a fault of a scenario in a set.
+// runList runs the scenarios with their full output, and writes an index page for all of them.
 func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
+	o, err := m.runEach(ctx, m.runVerbosely)
+	if err != nil {
+		return o, err
+	}
+
+	var sections []report.Section
+	var lines []string
+	for _, c := range o.cases {
+		if c.skipped == "" {
+			sections = append(sections, report.Section{Title: c.name, Folder: c.name})
+			lines = append(lines, c.String())
+		}
+	}
+	m.printDetails(lines)
+
+	reason := o.explanation()
+	if slices.Contains(m.sets, setAll) {
+		const pointer = "These scenarios test only some rules of Redlock. To check each rule, run -scenario conformance."
+		m.say("\n%s", pointer)
+		reason += ". " + pointer
+	}
+	return o, report.WriteIndex(m.folder, o.status, reason, sections)
+}
+
+// A scenarioRunner runs the scenario with index i, and writes its report to the folder.
+type scenarioRunner func(ctx context.Context, i int, folder string) (outcome, error)
+
+// runEach runs the scenarios in order, and returns the worst outcome with a test case for each
+// scenario. It stops at the first scenario that cannot run, unless the backend lacks a fault of a
+// scenario in a set.
+func (m *scenarioMode) runEach(ctx context.Context, runScenario scenarioRunner) (outcome, error) {
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
 	if err := report.WriteIndex(m.folder, exitCannotRun, unfinished, nil); err != nil {
 		return outcome{}, err
@@ -104,8 +134,7 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 
 	var (
 		worst    outcome
-		sections []report.Section
-		lines    []string
+		finished int
 		whySkip  string
 		names    = map[int][]string{} // scenario names, by exit status
 		cases    = slices.Clone(m.skipped)
@@ -119,7 +148,7 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 			continue
 		}
 
-		o, err := m.runListed(ctx, i)
+		o, err := runScenario(ctx, i, filepath.Join(m.folder, r.name))
 		if errors.Is(err, cluster.ErrCannot) && m.isInSet(r) { // such as a clock fault without a C compiler
 			skipped := skippedScenario(r.name, err.Error())
 			m.say("Skipping %s\n", skipped.skipped)
@@ -127,20 +156,20 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 			continue
 		}
 		if cases = append(cases, o.cases...); err != nil {
-			return m.reportUnfinished(cases, err)
+			return outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}, err
 		}
 		if i == 0 {
 			whySkip = m.reasonToSkipSets(r)
 		}
 
 		fmt.Fprintln(m.out)
-		worst, names[o.status] = worst.worse(o), append(names[o.status], r.name)
-		sections = append(sections, report.Section{Title: r.name, Folder: r.name})
-		lines = append(lines, o.cases[0].String())
+		worst = worst.worse(o)
+		names[o.status] = append(names[o.status], r.name)
+		finished++
 	}
 
 	worst.report, worst.cases = m.folder, cases
-	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(len(sections), "scenario"))
+	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(finished, "scenario"))
 	if len(m.skipped) > 0 {
 		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
 	}
@@ -150,41 +179,5 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	if whySkip != "" {
 		worst.reason = whySkip
 	}
-	if slices.Contains(m.sets, setConformance) {
-		return m.reportRules(worst)
-	}
-
-	m.printDetails(lines)
-	reason := worst.explanation()
-	if slices.Contains(m.sets, setAll) {
-		const pointer = "These scenarios test only some rules of Redlock. To check each rule, run -scenario conformance."
-		m.say("\n%s", pointer)
-		reason += ". " + pointer
-	}
-	return worst, report.WriteIndex(m.folder, worst.status, reason, sections)
-}
-
-// reportUnfinished returns the outcome of a list that ended with an error. A conformance run still
-// reports the rules, because users interrupt it when they see a failure.
-func (m *scenarioMode) reportUnfinished(cases []testCase, cause error) (outcome, error) {
-	o := outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}
-	if !slices.Contains(m.sets, setConformance) || m.runs[0].result == nil {
-		return o, cause
-	}
-
-	fmt.Fprintln(m.out)
-	o, err := m.reportRules(o)
-	return o, errors.Join(cause, err)
-}
-
-// runListed runs the scenario with the given index. In a conformance run, it prints only the progress
-// and the verdict, because the table of the rules follows.
-func (m *scenarioMode) runListed(ctx context.Context, i int) (outcome, error) {
-	r := &m.runs[i]
-	folder := filepath.Join(m.folder, r.name)
-	if !slices.Contains(m.sets, setConformance) {
-		m.introduce(r)
-		return m.runOne(ctx, r, folder, m.out)
-	}
-	return m.runBriefly(ctx, i, folder)
+	return worst, nil
 }
