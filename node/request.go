@@ -184,15 +184,15 @@ func (r *Request) Begin() bool { return r.state.CompareAndSwap(waiting, begun) }
 // request can be withdrawn. The node must still answer it when the key is granted or the wait
 // time ends; that answer is ignored if the request was withdrawn.
 //
+// If the client has already called Withdraw, Park answers the request before it returns. The node
+// must therefore not hold any mutex that its Send acquires.
+//
 // A node that knows the key's current value should call [Request.ParkWith] instead.
 func (r *Request) Park() { r.ParkWith(Answer{Vote: VoteQueued}) }
 
-// ParkWith is like [Request.Park], but also shows the client why the request waits, so that a caller
-// that gives up during the wait can name the holder. reply is the answer that the node would give if
-// the wait ended now: VoteQueued, with Value and optionally Position.
-//
-// Both methods complete a withdrawal that is pending. As with [Request.Answer], the caller must
-// therefore not hold any mutex that the node's Send acquires.
+// ParkWith is like [Request.Park], but also shows the client why the request waits, so that an
+// acquisition that gives up during the wait can name the holder. reply must have VoteQueued and the
+// key's current value, and may have a Position.
 func (r *Request) ParkWith(reply Answer) {
 	if to, ok := r.To.(parkReceiver); ok {
 		to.Parked(reply)
