@@ -56,9 +56,10 @@ func (x *index) heals() (wrong Findings) {
 // earliestExtension returns a lower bound for the start of the extension that caused a repair.
 // missing is the node's latest report that it lacks the key, or nil.
 //
-// A request waits for the token's previous request to that node, and each of them may wait for an
-// earlier batch. On a link that loses messages, each of these three waits can last a timeout. They
-// delay the extension that finds the key missing, and then the repair.
+// On a link that loses messages, a request can be delayed by three timeouts: the token's previous
+// request to that node waits for an earlier batch, that request times out, and the request itself
+// waits for another batch. This can happen twice, first to the extension that finds the key missing
+// and then to the repair.
 func (x *index) earliestExtension(repair, missing *history.Event) time.Duration {
 	longestWait := 3 * x.Timeout
 	if missing != nil && repair.At-missing.At <= longestWait {
