@@ -29,6 +29,7 @@ compose() {
 # docker-compose.yml.
 with_compose() {
 	local id urls=(redis://127.0.0.1:710{1..5})
+	build_test_image
 	compose_started=yes
 	compose up -d
 	for id in $(compose ps -q); do

@@ -52,15 +52,28 @@ select_steps() {
 	done
 }
 
+is_partial_run() {
+	((${#selected_steps[@]} > 0))
+}
+
 # step NAME COMMAND... runs the command and prints its duration, unless select_steps excluded it.
 step() {
 	local started=$SECONDS
-	((${#selected_steps[@]} == 0)) || [[ " ${selected_steps[*]} " == *" $1 "* ]] || return 0
+	! is_partial_run || [[ " ${selected_steps[*]} " == *" $1 "* ]] || return 0
 	current_step=$1
 	printf '\n== %s\n' "$1"
 	"${@:2}"
 	printf -- '-- %s: %d s\n' "$1" $((SECONDS - started))
 	current_step=
+}
+
+# print_success prints the last line of a run without a failure. Only a full run prints PASS.
+print_success() {
+	if is_partial_run; then
+		printf '\nPARTIAL: ran only %s, without a failure, in %d s\n' "${selected_steps[*]}" "$SECONDS"
+	else
+		printf '\nPASS in %d s\n' "$SECONDS"
+	fi
 }
 
 # start_lane FUNCTION runs the function's steps in the background, one after the other.
@@ -117,7 +130,7 @@ with_other_servers() {
 
 	if [[ $servers == */redis-8.* && $servers == */valkey-* ]]; then
 		REDLOCK_SERVERS=$servers "$@"
-	elif ((${#selected_steps[@]} == 0)); then
+	elif ! is_partial_run; then
 		echo "SKIPPED: Redis 8 and Valkey cannot be fetched here"
 	else
 		echo "this step needs Redis 8 and Valkey, which can be fetched only on Debian"
