@@ -3,11 +3,11 @@
 help: ## show this
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
 
-test: ## run the tests of the library
+test: ## run the tests of the library, with a sample of each long search
 	go test ./...
 
 all: ## run the tests of all modules
-	go test work
+	REDLOCK_FULL_SEARCH=1 go test work
 	cd bench/peers && GOWORK=off go test ./...
 
 race: ## the same with the race detector (needs a C compiler)

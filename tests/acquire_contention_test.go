@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -24,7 +25,7 @@ import (
 // Clients that start at the same instant can split the nodes. They must not all give up: one client
 // gets the lock, and the errors of the others name that client.
 func TestExactlyOneOfSimultaneousContendersGetsTheLock(t *testing.T) {
-	const rounds = 1000 / race.Stride
+	rounds := 1000 / sampling.Stride()
 	for _, contenders := range []int{2, 3, 5, 10} {
 		for _, down := range []int{0, 1} {
 			t.Run(fmt.Sprintf("%d contenders, %d of 5 nodes", contenders, 5-down), func(t *testing.T) {

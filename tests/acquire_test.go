@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -122,7 +122,7 @@ func TestTheQuorumCountsUnreachableNodesToo(t *testing.T) {
 			first, firstCuts := c.partitionableClient()
 			second, secondCuts := c.partitionableClient()
 			both, none := 0, 0
-			for seen := 0; seen < 1<<(2*count); seen += race.Stride {
+			for seen := 0; seen < 1<<(2*count); seen += sampling.Stride() {
 				unseen := [2]int{}
 				for i := range count {
 					for who, cuts := range [][]*atomic.Bool{firstCuts, secondCuts} {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -117,7 +117,7 @@ func TestEveryCallCanBeInterruptedAtEveryStep(t *testing.T) {
 // call finishes first. It reports the first step at which each check fails.
 func interruptEveryStep(t *testing.T, call stepCall, obstacle stepObstacle, how interruption) {
 	var reported sync.Map
-	for at, reached := int64(1), true; reached; at += race.Stride {
+	for at, reached := int64(1), true; reached; at += int64(sampling.Stride()) {
 		report := func(problem string, detail error) {
 			if _, known := reported.LoadOrStore(problem, true); !known {
 				t.Errorf("step %d: %s (%v)", at, problem, detail)

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -121,7 +121,7 @@ func contendAcrossLists(t *testing.T, seed uint64, opts redlock.Options, lists [
 func TestListsThatDifferByOneNodeExcludeEachOtherAndKeepTokensInOrder(t *testing.T) {
 	for name, opts := range listGuards {
 		for size := 2; size <= 4; size++ {
-			if race.Enabled && size != 3 {
+			if sampling.Enabled() && size != 3 {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s, %d and %d nodes", name, size, size+1), func(t *testing.T) {

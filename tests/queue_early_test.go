@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -431,7 +431,7 @@ func TestAQuorumStoresEveryEarlyLockForItsValidity(t *testing.T) {
 				var all sync.WaitGroup
 				for _, client := range clients {
 					all.Go(func() {
-						for grants.Load() < 500/race.Stride {
+						for grants.Load() < int64(500/sampling.Stride()) {
 							lock, err := client.Acquire(t.Context(), lockName, 2*time.Second)
 							if !assert.NoError(t, err) {
 								return

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -151,7 +151,7 @@ func (n nonPassing) Send(r *node.Request) {
 func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 	for _, legacy := range []bool{false, true} {
 		for _, others := range []int{1, 3} {
-			for spelling := 0; spelling < 4; spelling += race.Stride {
+			for spelling := 0; spelling < 4; spelling += sampling.Stride() {
 				t.Run(fmt.Sprint("legacy ", legacy, " others ", others, " spelling ", spelling), func(t *testing.T) {
 					withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 						shares := c.contendWithOtherNames(t, legacy, others, spelling)

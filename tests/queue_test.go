@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -43,7 +43,7 @@ func TestClientsGetTheLockInTheOrderInWhichTheyCame(t *testing.T) {
 // While callers time out and nodes fail at random, the lock must keep being granted, and no key or
 // queue entry may be left.
 func TestTheQueueSurvivesCancellationsAndNodeFaults(t *testing.T) {
-	for seed := uint64(0); seed < 12; seed += race.Stride {
+	for seed := uint64(0); seed < 12; seed += uint64(sampling.Stride()) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			count := 3 + 2*int(seed%2)

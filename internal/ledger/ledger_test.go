@@ -4,13 +4,14 @@
 package ledger_test
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/internal/ledger"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -266,9 +267,12 @@ func (w world) check(t *testing.T) {
 }
 
 func TestTheEntryMatchesTheNodeInEveryReachableState(t *testing.T) {
-	if race.Enabled {
-		t.Skip("the search is slow and uses one goroutine")
+	const minWorlds = 100_000
+	limit := math.MaxInt
+	if sampling.Enabled() {
+		limit = minWorlds
 	}
+
 	for _, start := range []world{
 		{first: node.OpAcquire},
 		{first: node.OpQueue, key: foreign, extensions: 1}, // some limits start used up, to keep the search small
@@ -276,7 +280,7 @@ func TestTheEntryMatchesTheNodeInEveryReachableState(t *testing.T) {
 	} {
 		seen := map[world]bool{}
 		todo := []world{start}
-		for len(todo) > 0 {
+		for len(todo) > 0 && len(seen) <= limit {
 			w := todo[len(todo)-1]
 			todo = todo[:len(todo)-1]
 			w.check(t)
@@ -288,7 +292,7 @@ func TestTheEntryMatchesTheNodeInEveryReachableState(t *testing.T) {
 			})
 		}
 		t.Logf("%v: %d worlds", start.first, len(seen))
-		require.Greater(t, len(seen), 100_000)
+		require.Greater(t, len(seen), minWorlds)
 	}
 }
 

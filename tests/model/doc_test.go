@@ -2,9 +2,10 @@
 // and faults on in-memory nodes in simulated time, and checks every result against a model of
 // the documented guarantees. The test needs Go 1.25 or later.
 //
-// Each seed selects one scenario. To run the default seeds, or a longer search:
+// Each seed selects one scenario. To run a sample, all default seeds, or a longer search:
 //
 //	go test ./tests/model
+//	REDLOCK_FULL_SEARCH=1 go test ./tests/model
 //	go test ./tests/model -model.seeds 10000
 //
 // TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,

@@ -3,17 +3,18 @@
 package model
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 )
 
 var (
 	modelFirstSeed = flag.Uint64("model.seed", 1, "first seed of TestModel")
-	modelSeeds     = flag.Uint64("model.seeds", modelDefaultSeeds/race.Stride, "number of seeds that TestModel runs")
+	modelSeeds     = flag.Uint64("model.seeds", 0, "number of seeds that TestModel runs; 0 selects the default")
 )
 
 const modelDefaultSeeds = 128
@@ -45,7 +46,8 @@ func TestModelWithBothGuards(t *testing.T) {
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {
 	features := map[string]int{}
 	completed := 0
-	for seed := *modelFirstSeed; seed < *modelFirstSeed+*modelSeeds && !t.Failed(); seed++ {
+	seeds := cmp.Or(*modelSeeds, uint64(modelDefaultSeeds/sampling.Stride()))
+	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newModelWorld(newScenario(seed))

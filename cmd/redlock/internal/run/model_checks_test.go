@@ -3,6 +3,7 @@
 package run
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,13 +15,13 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/jobs/period"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/sampling"
 	"github.com/quorumlock/redlock/once"
 )
 
 var (
 	modelFirstSeed = flag.Uint64("model.seed", 1, "first seed of the model test")
-	modelSeeds     = flag.Uint64("model.seeds", 150/race.Stride, "number of seeds that the model test runs")
+	modelSeeds     = flag.Uint64("model.seeds", 0, "number of seeds that the model test runs; 0 selects the default")
 	modelKeepGoing = flag.Bool("model.all", false, "run all seeds of the model test, and list the violations without logs")
 )
 
@@ -34,7 +35,8 @@ var (
 func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Setenv(tokenVariable, "")
 	seen := map[once.State]int{}
-	for seed := *modelFirstSeed; seed < *modelFirstSeed+*modelSeeds && (*modelKeepGoing || !t.Failed()); seed++ {
+	seeds := cmp.Or(*modelSeeds, uint64(150/sampling.Stride()))
+	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		m := modelChecker{seen: seen}
 		synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
 		m.check()

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/sampling"
 )
 
 // An expectation is what the section "Common schedules" of docs/once.md says about one job.
@@ -82,7 +82,7 @@ func (in *installation) install(start time.Time) {
 func TestCommonSchedulesRunOnTheIntendedDaysWithoutAnAlert(t *testing.T) {
 	spring := inBerlin(t, time.March, 29)
 	autumn := inBerlin(t, time.October, 25)
-	if race.Enabled {
+	if sampling.Enabled() {
 		assertSchedules(t, spring, spring, spring.AddDate(0, 0, 1))
 		return
 	}
