@@ -53,7 +53,7 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 		opts.NodeTimeout = modelNodeTimeout
 		opts.RetryFor = modelRetryFor
 		opts.ConnectTimeout = 10 * modelNodeTimeout
-		opts.RetryMax = 400 * time.Millisecond
+		opts.RetryMax = modelRetryMax
 	}
 	client, err := redlock.NewFrom(links, opts)
 	if err != nil {
@@ -126,7 +126,7 @@ type modelLink struct {
 // Send implements [node.Node].
 func (l *modelLink) Send(r *node.Request) {
 	command, m := *r.Command, l.process.world.model
-	m.sent(&command)
+	m.sent(l.process, &command)
 	delivered := make(chan struct{})
 	l.mu.Lock()
 	previous := l.last

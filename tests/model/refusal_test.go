@@ -63,7 +63,8 @@ func (m *lockModel) mayEnd(ctx context.Context, call *modelCall, q *redlock.Quor
 
 // wasTooShort reports whether call may have ended before any node replied, and q is the documented
 // error for that: one without evidence, or an earlier outage whose end the client has yet to see.
-// The error for such an outage lists enough failed nodes to rule out a quorum.
+// The error for such an outage lists enough failed nodes to rule out a quorum. Their faults need
+// not have overlapped, because the client learns of each recovery only from a later request.
 func (m *lockModel) wasTooShort(call *modelCall, q *redlock.QuorumError) bool {
 	left := m.scenario.nodes
 	for _, n := range q.Nodes {
@@ -73,8 +74,9 @@ func (m *lockModel) wasTooShort(call *modelCall, q *redlock.QuorumError) bool {
 	}
 
 	noEvidence := q.Class == nil || q.WaitLimit > 0 && len(q.Nodes) == 0
-	earlierOutage := errors.Is(q, redlock.ErrNoQuorum) && left < m.scenario.quorum() && !m.scenario.steady()
-	return call.limit() < modelSettle && (noEvidence || earlierOutage)
+	reportsOutage := errors.Is(q, redlock.ErrNoQuorum) && left < m.scenario.quorum()
+	hadOutage := m.healthyNodes(call.process, 0) < m.scenario.quorum()
+	return call.limit() < modelSettle && (noEvidence || reportsOutage && hadOutage)
 }
 
 // mayLackQuorum reports whether the manual allows q, which wraps ErrNoQuorum.
@@ -92,7 +94,8 @@ func (m *lockModel) mayLackQuorum(call *modelCall, q *redlock.QuorumError) bool 
 		//     too, so the client cannot report ErrSplit.
 		//   - After an abandoned delay, the client's waiters pause for half of RetryMax, which exceeds
 		//     modelSettle. A wait limit that ends in the pause has no evidence.
-		return m.scenario.guards && (q.Need > m.scenario.quorum() || healthy < m.scenario.nodes)
+		delayed := m.scenario.guards && m.wasDelayedSince(call.contender(), call.began-modelRetryMax/2)
+		return delayed && (q.Need > m.scenario.quorum() || healthy < m.scenario.nodes)
 	}
 }
 

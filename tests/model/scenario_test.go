@@ -15,6 +15,7 @@ const (
 	modelLatency     = 4 * time.Millisecond
 	modelNodeTimeout = 30 * time.Millisecond
 	modelRetryFor    = 8 * modelNodeTimeout // the ratio of the defaults
+	modelRetryMax    = 400 * time.Millisecond
 	modelStopMargin  = 10 * time.Millisecond
 	modelLongestTTL  = 2500 * time.Millisecond
 	modelGuard       = 800 * time.Millisecond // the longest TTL with the guards

@@ -40,6 +40,9 @@ type lockModel struct {
 	polledAt         map[string]time.Duration // by token: when a poll was last sent; guarded by mu
 	youngUntil       []time.Duration          // by node: until when the restart guard bars it; guarded by mu
 	unreachableUntil []time.Duration          // by node: until when it fails to execute requests; guarded by mu
+
+	delayed   map[*modelCall]bool              // the running calls that Trace.Delayed has reported; guarded by mu
+	delayedAt map[modelContender]time.Duration // when a delayed call last ended or confirmed its votes; guarded by mu
 }
 
 // A modelHold is the model's state of one granted lock.
@@ -79,6 +82,7 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		extendedAt: map[string]time.Duration{}, erased: map[string]bool{},
 		processes: map[string]*modelProcess{}, deleted: map[string]bool{}, polledAt: map[string]time.Duration{},
 		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
+		delayed: map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
 	}
 }
 
@@ -90,9 +94,8 @@ func (m *lockModel) addProcess(p *modelProcess) {
 
 func (m *lockModel) trace() *redlock.Trace {
 	return &redlock.Trace{
-		AcquireDone: m.onAcquireDone, Extended: m.onExtended, Ended: m.onEnded,
-		Delayed: func(context.Context, redlock.DelayedInfo) { m.log.count("delay") },
-		Healed:  func(context.Context, redlock.HealedInfo) { m.log.count("repair") },
+		AcquireDone: m.onAcquireDone, Extended: m.onExtended, Ended: m.onEnded, Delayed: m.onDelayed,
+		Healed: func(context.Context, redlock.HealedInfo) { m.log.count("repair") },
 		Numbered: func(_ context.Context, i redlock.NumberedInfo) {
 			if i.Rounds > 1 && i.Fence > 0 {
 				m.log.count("second fencing round")
@@ -103,7 +106,7 @@ func (m *lockModel) trace() *redlock.Trace {
 
 // sent notes whether a token is part of a local handoff, waits in a node's queue, is extended or is
 // deleted.
-func (m *lockModel) sent(c *node.Command) {
+func (m *lockModel) sent(p *modelProcess, c *node.Command) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -114,6 +117,7 @@ func (m *lockModel) sent(c *node.Command) {
 		m.polledAt[modelToken(c.Value)] = m.log.now()
 	case c.Op == node.OpExtend:
 		m.extendedAt[modelToken(c.Value)] = m.log.now()
+		m.noteConfirmationLocked(p, c)
 	case c.Op.Deletes():
 		m.deleted[modelToken(c.Value)] = true
 	}
@@ -122,11 +126,13 @@ func (m *lockModel) sent(c *node.Command) {
 // onAcquireDone checks a grant against the previous holder of the name. Earlier holders
 // were checked against their successors, and checkDeadlines covers their later extensions.
 func (m *lockModel) onAcquireDone(ctx context.Context, i redlock.AcquireDoneInfo) {
+	call := ctx.Value(modelCallKey{}).(*modelCall)
+	m.endDelay(call)
 	if i.Err != nil {
 		return
 	}
-	call, now := ctx.Value(modelCallKey{}).(*modelCall), m.log.now()
-	h := &modelHold{call: call, token: i.Token, fence: i.Fence, since: now, freed: map[int]bool{}}
+
+	h := &modelHold{call: call, token: i.Token, fence: i.Fence, since: m.log.now(), freed: map[int]bool{}}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h.erased = m.erased[h.token]
