@@ -51,6 +51,8 @@ type packet struct {
 
 func (p packet) contains(text string) bool { return bytes.Contains(p.data, []byte(text)) }
 
+func (p packet) isCommand() bool { return p.toServer }
+
 // isLockCommand reports whether p is a command that is neither a PING nor part of a handshake.
 func (p packet) isLockCommand() bool {
 	return p.toServer && (p.contains("\r\nset\r\n") || p.contains("\r\neval"))

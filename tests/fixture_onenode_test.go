@@ -14,10 +14,15 @@ import (
 type oneNodeFault func(n *network, first packet) func(packet) fate
 
 // beginAt lets fault begin with the lock command of the given number, counted from 1.
-func (n *network) beginAt(number int64, fault oneNodeFault) (hasBegun func() bool) {
+func (n *network) beginAt(number int64, fault oneNodeFault) {
+	n.beginAtMatch(number, packet.isLockCommand, fault)
+}
+
+// beginAtMatch is like beginAt, but counts the commands that match.
+func (n *network) beginAtMatch(number int64, matches func(packet) bool, fault oneNodeFault) (hasBegun func() bool) {
 	var commands atomic.Int64
 	n.setFault(func(p packet) fate {
-		if !p.isLockCommand() || commands.Add(1) != number {
+		if !matches(p) || commands.Add(1) != number {
 			return fate{}
 		}
 		fateOf := fault(n, p)
@@ -41,16 +46,16 @@ func (n *network) beginAtOnce(fault oneNodeFault) {
 
 // forEachCommand runs test once for each lock command that it sends. The fault begins with that command.
 func forEachCommand(t *testing.T, fault oneNodeFault, test func(t *testing.T, n *network)) {
-	forEachCommandOn(t, 1, fault, test)
+	forEachMatch(t, 1, packet.isLockCommand, fault, test)
 }
 
-// forEachCommandOn is like forEachCommand, with a number of nodes.
-func forEachCommandOn(t *testing.T, nodes int, fault oneNodeFault, test func(t *testing.T, n *network)) {
+// forEachMatch is like forEachCommand, with a number of nodes and for the commands that match.
+func forEachMatch(t *testing.T, nodes int, matches func(packet) bool, fault oneNodeFault, test func(t *testing.T, n *network)) {
 	for target, reached := int64(1), true; reached; target++ {
 		t.Run(fmt.Sprint("command ", target), func(t *testing.T) {
 			reached = false
 			withNetwork(t, nodes, time.Millisecond, func(t *testing.T, n *network) {
-				hasBegun := n.beginAt(target, fault)
+				hasBegun := n.beginAtMatch(target, matches, fault)
 				test(t, n)
 				reached = hasBegun()
 			})

@@ -102,23 +102,11 @@ func TestOneNodeWith70MillisecondsOfLatencyFailsNoCall(t *testing.T) {
 
 func TestAStallOfOneNodeAtAnyCommandFailsNoCall(t *testing.T) {
 	for _, pause := range []time.Duration{0, 6 * time.Second} {
-		for target, stalled := int64(1), true; stalled; target++ {
-			t.Run(fmt.Sprintf("pause %v, command %d", pause, target), func(t *testing.T) {
-				withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
-					var commands atomic.Int64
-					n.setFault(func(p packet) fate {
-						if p.toServer && commands.Add(1) == target {
-							n.servers[0].Hang()
-							time.AfterFunc(300*time.Millisecond, n.servers[0].Resume)
-						}
-						return fate{}
-					})
-					stalled = false
-					useEverything(t, n.client(t, healthyThroughout(t)), pause)
-					stalled = commands.Load() >= target
-				})
+		t.Run(fmt.Sprint("pause ", pause), func(t *testing.T) {
+			forEachMatch(t, 1, packet.isCommand, stall(300*time.Millisecond), func(t *testing.T, n *network) {
+				useEverything(t, n.client(t, healthyThroughout(t)), pause)
 			})
-		}
+		})
 	}
 }
 

@@ -55,7 +55,7 @@ func TestABareQuorumOutlastsABriefFaultAtAnyCommand(t *testing.T) {
 		"LOADING":                  errorReplies(loadingReply, 200*time.Millisecond),
 	} {
 		t.Run(name, func(t *testing.T) {
-			forEachCommandOn(t, 3, fault, func(t *testing.T, n *network) {
+			forEachMatch(t, 3, packet.isLockCommand, fault, func(t *testing.T, n *network) {
 				n.servers[2].Down()
 				client := n.client(t, &redlock.Options{Fencing: true})
 
