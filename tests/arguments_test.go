@@ -211,6 +211,7 @@ func withSlowNode(t *testing.T, prefix string, delay time.Duration, test func(*l
 }
 
 func TestArgumentsCanBeReusedOnceACallHasReturned(t *testing.T) {
+	t.Parallel()
 	for name, call := range callsWithLentArguments {
 		for _, prefix := range []string{"", "app:"} {
 			for _, delay := range []time.Duration{nodeTimeout / 5, 2 * nodeTimeout} {

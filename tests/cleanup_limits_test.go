@@ -37,6 +37,7 @@ func TestCleanupEndsWhenTheTTLHasPassedSinceTheNodeAnswered(t *testing.T) {
 }
 
 func TestCleanupTasksPerNodeAreBounded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
 		var log orphanLog

@@ -58,6 +58,7 @@ func TestAFollowerSeesEachChangeOnceOnUnequalNodes(t *testing.T) {
 }
 
 func TestAFollowerSendsNoMoreCommandsThanAWaiter(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		nodes, down         int
 		ttl, retryMax, span time.Duration

@@ -90,6 +90,7 @@ func forEachWaitingCall(t *testing.T, test func(t *testing.T, n *network, call w
 }
 
 func TestEveryCallerAtABusyLockIsToldItsHolder(t *testing.T) {
+	t.Parallel()
 	forEachWaitingCall(t, func(t *testing.T, n *network, call waitingCall) {
 		mustAcquire(t, n.client(t, &redlock.Options{Owner: "holder"}), time.Hour)
 		client := n.client(t, nil)
@@ -111,6 +112,7 @@ func TestEveryCallerAtABusyLockIsToldItsHolder(t *testing.T) {
 }
 
 func TestEveryCallerInAKnownOutageIsToldSo(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]func(*embedded.Node){"hung": (*embedded.Node).Hang, "down": (*embedded.Node).Down} {
 		t.Run(name, func(t *testing.T) {
 			forEachWaitingCall(t, func(t *testing.T, n *network, call waitingCall) {

@@ -152,6 +152,7 @@ func (s *fenceStress) checkOrder(t *testing.T, label string) {
 }
 
 func TestFencesAreOrderedWhateverHappensToNodesLocksAndClocks(t *testing.T) {
+	t.Parallel()
 	grants, secondRounds, refused := 0, int64(0), int64(0)
 	for seed := range uint64(3) {
 		for _, count := range []int{1, 3, 4, 5} {

@@ -101,6 +101,7 @@ func (c *stepCase) pause() {
 }
 
 func TestEveryCallCanBeInterruptedAtEveryStep(t *testing.T) {
+	t.Parallel()
 	for callName, call := range stepCalls {
 		for obstacleName, obstacle := range stepObstacles {
 			for name, how := range interruptions {

@@ -127,6 +127,7 @@ func TestACapDoesNotShortenTheStopMargin(t *testing.T) {
 
 // The intervals include some that are shorter than the drift allowance.
 func TestKeepAliveWithoutACapWorksAtAnyInterval(t *testing.T) {
+	t.Parallel()
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, race.Stride * time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {

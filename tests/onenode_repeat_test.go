@@ -67,6 +67,7 @@ func useLock(t *testing.T, n *network, ttl time.Duration, before func(step strin
 }
 
 func TestALockOnOneNodeOutlastsABriefFaultAtAnyStep(t *testing.T) {
+	t.Parallel()
 	const idleTime = 6 * time.Second
 	for _, ttl := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 30 * time.Second} {
 		faults := maps.Clone(briefFaults)
@@ -148,6 +149,7 @@ func useOtherCalls(t *testing.T, client *redlock.Client) {
 }
 
 func TestOtherCallsOnOneNodeOutlastABriefFaultAtAnyCommand(t *testing.T) {
+	t.Parallel()
 	for name, fault := range briefFaults {
 		t.Run(name, func(t *testing.T) {
 			forEachCommand(t, fault, func(t *testing.T, n *network) {
@@ -195,6 +197,7 @@ func TestARepeatedAcquisitionDoesNotTakeItsDelayedKeyForAHolder(t *testing.T) {
 }
 
 func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
+	t.Parallel()
 	for _, reply := range []string{"LOADING data", "READONLY replica"} {
 		for length := oneNodeRetryFor + 100*time.Millisecond; length < 7*time.Second; length += 170 * time.Millisecond {
 			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {

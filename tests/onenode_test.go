@@ -101,6 +101,7 @@ func TestOneNodeWith70MillisecondsOfLatencyFailsNoCall(t *testing.T) {
 }
 
 func TestAStallOfOneNodeAtAnyCommandFailsNoCall(t *testing.T) {
+	t.Parallel()
 	for _, pause := range []time.Duration{0, 6 * time.Second} {
 		t.Run(fmt.Sprint("pause ", pause), func(t *testing.T) {
 			forEachMatch(t, 1, packet.isCommand, stall(300*time.Millisecond), func(t *testing.T, n *network) {

@@ -418,6 +418,7 @@ func unreliable(n *network) func(packet) fate {
 }
 
 func TestAQuorumStoresEveryEarlyLockForItsValidity(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			withOldServers(t, nodes, func(t *testing.T, servers []*embedded.Node) {

@@ -145,6 +145,7 @@ func (c contest) compete(t *testing.T, n *network, clients []*redlock.Client) []
 }
 
 func TestShortSteadyHoldsAreHandedOverInAboutOneRoundTrip(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string]redlock.Options{
 		"defaults":    {},
 		"fencing":     {Fencing: true},
@@ -162,12 +163,14 @@ func TestShortSteadyHoldsAreHandedOverInAboutOneRoundTrip(t *testing.T) {
 }
 
 func TestEarlyAttemptsHelpWithShortVariableHolds(t *testing.T) {
+	t.Parallel()
 	c := newContest(exponential(2 * time.Millisecond))
 	c.grants = 300
 	assert.GreaterOrEqual(t, c.run(t).perSecond, 60.0)
 }
 
 func TestEarlyAttemptsThatMissTheReleaseKeepThroughputAndOrder(t *testing.T) {
+	t.Parallel()
 	c := newContest(exponential(30 * time.Millisecond))
 	result := c.run(t)
 	c.muted = true

@@ -78,6 +78,7 @@ func TestAMinuteOfWaitingSendsAtMost45Commands(t *testing.T) {
 }
 
 func TestWaitersOnManyNamesCostNoMoreEach(t *testing.T) {
+	t.Parallel()
 	const waiters = 100 / race.Stride
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
 		var acquired []<-chan time.Time
@@ -148,6 +149,7 @@ func TestRetryMinDoesNotDelayAWaiterThatHasConfirmedTheHolder(t *testing.T) {
 // One node keeps the key of a free lock, because the last extension reached only that node or the
 // release missed it.
 func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
+	t.Parallel()
 	for _, waited := range waitTimes() {
 		limits := map[time.Duration]time.Duration{
 			time.Second: 500 * time.Millisecond,

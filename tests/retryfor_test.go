@@ -48,6 +48,7 @@ func failingTry(t *testing.T, client *redlock.Client, name string) time.Duration
 }
 
 func TestABareQuorumOutlastsABriefFaultAtAnyCommand(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]oneNodeFault{
 		"a stall":                  stall(200 * time.Millisecond),
 		"a reset before execution": resetBeforeExecution,

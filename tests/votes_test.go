@@ -145,6 +145,7 @@ var votePaths = map[string]struct {
 }
 
 func TestEveryVoteForAGrantObeysBothGuardsAndFencing(t *testing.T) {
+	t.Parallel()
 	flaws := map[string]flaw{
 		"no flaw":    {apply: func(*node.Answer) {}},
 		"young node": {apply: func(a *node.Answer) { a.Uptime = guardWindow - 1 }},
