@@ -59,7 +59,10 @@ is_partial_run() {
 # step NAME COMMAND... runs the command and prints its duration, unless select_steps excluded it.
 step() {
 	local started=$SECONDS
-	! is_partial_run || [[ " ${selected_steps[*]} " == *" $1 "* ]] || return 0
+	if is_partial_run && [[ " ${selected_steps[*]} " != *" $1 "* ]]; then
+		return 0
+	fi
+
 	current_step=$1
 	printf '\n== %s\n' "$1"
 	"${@:2}"
