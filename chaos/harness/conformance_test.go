@@ -99,6 +99,17 @@ func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
 	}
 }
 
+// With a timeout that outlasts the fault, each client makes only one call during that fault. The
+// scenario must still catch an attempt on a free lock, whatever the seed.
+func TestAMissingRollbackFailsEvenWithALongNodeTimeout(t *testing.T) {
+	skipUnderRace(t)
+	lock := textbook{mistake: noRollback, nodeTimeout: 500 * ms, simulated: true}
+	for seed := uint64(1); seed <= 4; seed++ {
+		r := simulate(t, harness.Config{Scenario: shipped(t, "lost-replies"), Driver: lock.driver, Seed: seed})
+		assert.Equal(t, harness.Fail, r.Verdict, "seed %d: %s", seed, r.Reason)
+	}
+}
+
 // Such a lock never calls a node after its lock has expired, so only a late request exposes it.
 func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testing.T) {
 	lock := textbook{mistake: overwritingExtension, variant: checksValidity, nodeTimeout: 50 * ms, simulated: true}
@@ -135,6 +146,7 @@ func TestUnusualCorrectLocksPass(t *testing.T) {
 }
 
 func TestARollbackThatNeededALostReplyIsNoFailure(t *testing.T) {
+	skipUnderRace(t)
 	lock := textbook{variant: uncachedDelete, nodeTimeout: 50 * ms, simulated: true}
 	r := simulate(t, harness.Config{Scenario: shipped(t, "lost-replies"), Driver: lock.driver, Seed: 1})
 	assert.Equal(t, harness.Inconclusive, r.Verdict)

@@ -19,6 +19,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/scenarios"
 )
 
+// shortestHold is the lower limit of Scenario.Hold.Max.
+const shortestHold = time.Millisecond
+
 // A Scenario describes clients that contend for one lock, and a fault schedule. The json tags
 // are the keys of a scenario file. Fields that are zero have defaults.
 //
@@ -213,7 +216,7 @@ func (s *Scenario) check() error {
 		within("nodes", s.Nodes, 1, maxNodes),
 		within("clients", s.Clients, 2, maxClients),
 		within("ttl", s.TTL, minTTL, maxTTL),
-		within("hold.max", s.Hold.Max, time.Millisecond, time.Hour),
+		within("hold.max", s.Hold.Max, shortestHold, time.Hour),
 		within("hold.min", s.Hold.Min, 0, s.Hold.Max, "hold.max"),
 		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
 		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL, "ttl"),

@@ -13,7 +13,7 @@ import (
 )
 
 // WithTTL returns a copy of the scenario that has the given TTL. If Scale is set, all other times
-// change in proportion, up to the limit of one hour.
+// change in proportion, up to the limit of one hour. Hold.Max stays at least 1 ms.
 func (s Scenario) WithTTL(ttl time.Duration) Scenario {
 	if s.Scale {
 		defaults := s.withDefaults()
@@ -32,6 +32,9 @@ func (s Scenario) WithTTL(ttl time.Duration) Scenario {
 		}
 		for _, t := range times {
 			*t = time.Duration(min(float64(*t)*float64(ttl)/float64(defaults.TTL), float64(time.Hour))).Round(time.Microsecond)
+		}
+		if s.Hold.Max > 0 { // zero selects the default
+			s.Hold.Max = max(s.Hold.Max, shortestHold)
 		}
 	}
 	s.TTL = ttl

@@ -135,3 +135,9 @@ func TestAWaiterThatIsNeverWokenDoesNotDelayTheRun(t *testing.T) {
 		assert.Less(t, time.Since(start), 2*time.Second)
 	})
 }
+
+func TestAShorterTTLKeepsTheShortestHoldValid(t *testing.T) {
+	s, _, err := harness.Resolve(harness.Config{Scenario: shipped(t, "lost-replies").WithTTL(5 * time.Second)})
+	require.NoError(t, err)
+	assert.Equal(t, time.Millisecond, s.Hold.Max)
+}

@@ -3,7 +3,9 @@ scale: true
 nodes: 5
 clients: 2
 ttl: 15s # a key of the first fault outlasts the duration and the recovery
-hold: {min: 60ms, max: 120ms} # shorter than a fault, so that an attempt finds the lock free
+# A client with a long timeout makes one call per fault. The lock must be free most of the time, so that
+# this call sets keys.
+hold: 1ms
 duration: 9s # leaves time for a client that waits 5 s for a reply
 recovery: 6s
 min_grants: 2
@@ -12,3 +14,5 @@ faults:
   - {fault: drop-reply, at: 1500ms, for: 200ms, nodes: majority}
   - {fault: drop-reply, at: 2s, for: 200ms, nodes: all}
   - {fault: drop-reply, at: 2500ms, for: 200ms, nodes: all}
+  - {fault: drop-reply, at: 3s, for: 200ms, nodes: majority}
+  - {fault: drop-reply, at: 3500ms, for: 200ms, nodes: all}
