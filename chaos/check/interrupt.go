@@ -26,8 +26,8 @@ func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Num
 // The notification of that holder's release takes time to arrive, and an expiry sends none. The client
 // also keeps that name after the notification, until its next attempt has a result.
 //
-// The library does so only if the client is next in the queue. A history does not record queue
-// positions, so the span is extended for a client at any position.
+// The library names such a holder only if the client is next in the queue. A history does not record
+// queue positions, so the span is extended for a client at any position.
 func (x *index) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
 	s := c.Span
 	if !x.wasInterrupted(c) || c.Class != history.IsHeld || c.Try || c.Polls {

@@ -100,7 +100,7 @@ func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
 }
 
 // With a timeout that outlasts the fault, each client makes only one call during that fault. The
-// scenario must still catch an attempt on a free lock, whatever the seed.
+// scenario must still catch an attempt on a free lock.
 func TestAMissingRollbackFailsEvenWithALongNodeTimeout(t *testing.T) {
 	skipUnderRace(t)
 	lock := textbook{mistake: noRollback, nodeTimeout: 500 * ms, simulated: true}

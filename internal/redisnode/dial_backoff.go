@@ -98,11 +98,11 @@ func (r *redial) admitConnect(now time.Time, nodeTimeout time.Duration) error {
 // dialsPerConnect reports whether each call of Connect starts a new dial to an unresponsive server.
 func (r *redial) dialsPerConnect() bool { return !r.patience.isPatient() }
 
-// maxAgeFor returns the age at which c stops relying on the latest dial, which may hang. It returns
-// false if the usual pace suits c.
+// maxAgeFor returns how old the latest dial may be before c starts another, in case that dial hangs.
+// urgent is false if c needs no additional dial.
 //
-// On a patient node, an extension's timeout shrinks as its lock runs out of time. Using that timeout
-// makes dials more frequent before the loss.
+// On a patient node, an extension's timeout shrinks as its lock runs out of time. With that timeout as
+// the maximum age, dials become more frequent as the lock nears its expiry.
 func (r *redial) maxAgeFor(c *call) (maxAge time.Duration, urgent bool) {
 	if !r.patience.isPatient() || c.r.Op != node.OpExtend {
 		return 0, false
@@ -110,7 +110,8 @@ func (r *redial) maxAgeFor(c *call) (maxAge time.Duration, urgent bool) {
 	return max(c.timeout, r.took), true
 }
 
-// reviewAt returns when to review the requests that wait for d, the first of which times out at deadline.
+// reviewAt returns when the sender must next review the requests that wait for d. deadline is the
+// earliest deadline of those requests.
 func (r *redial) reviewAt(d *dialing, deadline time.Time) time.Time {
 	if r.patience.isPatient() { // a long timeout must not delay the next dial
 		return earlier(deadline, d.since.Add(maxRedial))
