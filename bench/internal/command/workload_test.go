@@ -38,6 +38,25 @@ func TestSimulatedWorkloadMatchesItsPredictions(t *testing.T) {
 	assert.FileExists(t, filepath.Join(folder, "benchmarks", "client-workload-total.png"))
 }
 
+// A job of 1 s needs no extension, so ten jobs per second send 20 commands per second to each node.
+func TestTheWorkloadEndsWithOneRowPerNodeCount(t *testing.T) {
+	want := []string{
+		"failures commands/s commands/s downtime",
+		"nodes tolerated in all per node per year",
+		"3 1 60 20 94.6 s",
+		"4 1 80 20 3.15 min",
+		"5 2 100 20 315 ms",
+	}
+	for _, guard := range []string{"", "-loss-guard 30s"} {
+		status, out, _ := runWorkload(t, "-masters 3,4,5 -job 1s -rate 10/s "+guard)
+		require.Equal(t, command.AsPredicted, status, out)
+
+		paragraphs := strings.Split(out, "\n\n")
+		lastTable := paragraphs[len(paragraphs)-2] // the verdict follows it
+		assert.Contains(t, strings.Join(strings.Fields(lastTable), " "), strings.Join(want, " "))
+	}
+}
+
 func TestTheLossGuardAddsNoCommandsAndReportsItsDelay(t *testing.T) {
 	status, out, _ := runWorkload(t, "-masters 3 -job 30s -rate 1/m -loss-guard 30s")
 	assert.Equal(t, command.AsPredicted, status, out)

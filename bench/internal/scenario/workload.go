@@ -39,6 +39,7 @@ var Workload = Scenario{
 		if r.sample.LossGuard > 0 {
 			r.reportLossGuard()
 		}
+		r.reportSummary()
 		return nil
 	},
 }
@@ -175,8 +176,7 @@ func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
 	}
 	for _, per := range columns {
 		add := func(kind, source string, v float64) {
-			rounded := math.Round(v/per.divisor*1e9) / 1e9 // remove float errors, so that equal counts are formatted alike
-			r.Add(row.sample(kind, source+per.suffix, per.unit, rounded))
+			r.Add(row.sample(kind, source+per.suffix, per.unit, withoutFloatError(v/per.divisor)))
 		}
 		add("received", "measured", row.measured.Received)
 		add("received", "predicted", row.predicted.Received)
@@ -222,6 +222,28 @@ func (r *workloadRun) reportLossGuard() {
 		r.note("Warning: the delay plus the job exceeds the %v between jobs, so jobs that share a lock would be late or missed.", w.Interval)
 	}
 }
+
+// reportSummary repeats the figures that decide how many nodes to use.
+func (r *workloadRun) reportSummary() {
+	r.scaledSection("workload-summary", "Summary by node count", "Commands are measured, and the other figures are computed.")
+	r.note("Commands are those that the nodes receive.")
+	r.note("Downtime is for nodes that fail independently, each down %.4g%% of the time.", 100*r.Workload.Down)
+
+	for _, row := range r.rows {
+		tolerated := row.nodes - quorum.Majority(row.nodes)
+		rate := row.measured.Received / r.sample.Interval.Seconds()
+		available := cost.Availability(row.nodes, r.Workload.Down)
+		r.Add(
+			row.sample("", "failures tolerated", report.Number, float64(tolerated)),
+			row.sample("", "commands/s in all", report.Rate, withoutFloatError(rate)),
+			row.sample("", "commands/s per node", report.Rate, withoutFloatError(rate/float64(row.nodes))),
+			row.sample("", "downtime per year", report.Time, (1-available)*microsecondsAYear),
+		)
+	}
+}
+
+// withoutFloatError rounds the result of a division, so that equal counts are formatted alike.
+func withoutFloatError(v float64) float64 { return math.Round(v*1e9) / 1e9 }
 
 // sample returns a sample for the row's node count. kind is "received" or "executed" for a command
 // count, and empty otherwise.
