@@ -200,3 +200,9 @@ func TestRepairRejectsArgumentsAndConflictingFlags(t *testing.T) {
 	assert.Contains(t, f.Run(64, "repair job").Stderr, "takes no arguments")
 	assert.Contains(t, f.Run(64, "repair -v -q").Stderr, "cannot be used together")
 }
+
+func TestRepairWarnsThatOneNodeHasNothingToCopyFrom(t *testing.T) {
+	one, two := fleettest.Start(t, 1), fleettest.Start(t, 2)
+	assert.Contains(t, captureLog(t, func() { one.Run(0, "repair") }), "no other node to copy from")
+	assert.Empty(t, captureLog(t, func() { two.Run(0, "repair") }))
+}

@@ -26,7 +26,7 @@ writes. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning and
 delays the job by the guard's duration, or until another node votes. Neither
 -wait nor -timeout ends the delay, because other hosts see the lock as held
 meanwhile, so allow for it in your scheduler's time limit. If the delay
-fails, the status is 69.
+fails, the status is 69. -loss-guard needs more than one node.
 
 If timeouts, broken connections or errors such as LOADING leave no quorum,
 redlock retries for 400ms, or for 3s with one node, even without -wait.
