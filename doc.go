@@ -9,7 +9,8 @@
 //		})
 //
 // A lock is held while a quorum of the nodes, N/2+1 of N, stores its key. With three or more
-// nodes, no single node can lose or block a lock.
+// nodes, locking continues while one node is down. A node that loses its data can admit a second
+// holder; see Guarantees below.
 //
 // A lock prevents overlap, not repetition. A server whose timer fires after the job has
 // finished runs it again. To run a scheduled job once per period, use
