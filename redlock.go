@@ -34,7 +34,7 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 //
 // ctx and Options.WaitLimit limit the wait, but not the life of the lock. When either ends,
 // the error wraps the class of the latest failure, such as [ErrHeld], or [ErrNoQuorum] if the
-// client knows of an outage; "Running out of time" in docs/usage.md has the full rule. If ctx
+// client knows of an outage; "Errors at a deadline" in docs/usage.md has the full rule. If ctx
 // ended, the error also wraps the error and cause of ctx. Errors that waiting cannot fix, such as
 // a wrong password on a majority of nodes, are returned at once. See [Client.TryAcquire] for ttl.
 //

@@ -10,11 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A Crontab is a user's crontab whose entries run either every hour or every minute.
+// A Crontab is a user's crontab. In the manual, jobs start every hour or every five minutes, and
+// monitors every minute.
 type Crontab struct {
-	Env      []string // as "KEY=value"
-	Hourly   []string // shell commands for the start of every hour
-	Minutely []string // shell commands for every minute
+	Env              []string // as "KEY=value"
+	Hourly           []string // shell commands for the start of every hour
+	EveryFiveMinutes []string // shell commands for every fifth minute
+	Minutely         []string // shell commands for every minute
 }
 
 var (
@@ -37,32 +39,31 @@ func ParseCrontab(t *testing.T, text string) Crontab {
 		line = strings.ReplaceAll(line, `\%`, "%")
 		if command, ok := strings.CutPrefix(line, "0 * * * * "); ok {
 			c.Hourly = append(c.Hourly, command)
+		} else if command, ok := strings.CutPrefix(line, "*/5 * * * * "); ok {
+			c.EveryFiveMinutes = append(c.EveryFiveMinutes, command)
 		} else if command, ok := strings.CutPrefix(line, "* * * * * "); ok {
 			c.Minutely = append(c.Minutely, command)
 		} else {
-			require.FailNow(t, "an entry runs neither every hour nor every minute", line)
+			require.FailNow(t, "an entry does not run every 1, 5 or 60 minutes", line)
 		}
 	}
 	return c
 }
 
-const oncePage = "docs/once.md"
+// SchedulesPage is the name of the page with the crontab lines of common schedules.
+const SchedulesPage = "docs/schedules.md"
 
-// scheduleHeading matches the heading of a subsection that has a code block.
-var scheduleHeading = regexp.MustCompile("(?m)^### (.*)\n(?:[^#\n].*\n|\n)*?```")
+// scheduleHeading matches the heading of a section that has a code block.
+var scheduleHeading = regexp.MustCompile("(?m)^## (.*)\n(?:[^#\n].*\n|\n)*?```")
 
-// CommonSchedules returns all entries under that heading of docs/once.md, with the variables that
-// they need.
+// CommonSchedules returns all entries of [SchedulesPage], with the variables that they need.
 func CommonSchedules(t *testing.T) Crontab {
 	t.Helper()
-	_, section, _ := strings.Cut(File(t, oncePage), "\n## Common schedules\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-
 	var headings []string
-	for _, match := range scheduleHeading.FindAllStringSubmatch(section, -1) {
+	for _, match := range scheduleHeading.FindAllStringSubmatch(File(t, SchedulesPage), -1) {
 		headings = append(headings, match[1])
 	}
-	require.NotEmpty(t, headings, "%s has no common schedules", oncePage)
+	require.NotEmpty(t, headings, "%s has no common schedules", SchedulesPage)
 	return Schedules(t, headings...)
 }
 
@@ -71,10 +72,10 @@ func Schedules(t *testing.T, headings ...string) Crontab {
 	t.Helper()
 	var code strings.Builder
 	for _, heading := range headings {
-		code.WriteString(Code(t, oncePage, heading))
+		code.WriteString(Code(t, SchedulesPage, heading))
 	}
 
 	c := ParseCrontab(t, code.String())
-	c.Env = ParseCrontab(t, Code(t, oncePage, "From cron")).Env
+	c.Env = ParseCrontab(t, Code(t, SchedulesPage, "Common schedules")).Env
 	return c
 }

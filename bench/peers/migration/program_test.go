@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -35,9 +36,9 @@ func sideOf(diff, mark string) string {
 	return side.String()
 }
 
-// build compiles a program in which the servers replace the loopback addresses, and returns a
-// function that runs it and returns its output.
-func build(t *testing.T, source string, servers []*process.Server) (run func() string) {
+// build compiles a program in which the servers replace the loopback addresses, and returns the
+// path of the executable.
+func build(t *testing.T, source string, servers []*process.Server) string {
 	next := 0
 	source = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(source, func(string) string {
 		next++
@@ -49,11 +50,14 @@ func build(t *testing.T, source string, servers []*process.Server) (run func() s
 	require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
 	output, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, file).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	return func() string {
-		output, err := exec.CommandContext(t.Context(), binary).CombinedOutput()
-		require.NoError(t, err, "%s", output)
-		return string(output)
-	}
+	return binary
+}
+
+// outputOf runs a program that must succeed.
+func outputOf(t *testing.T, program string) string {
+	output, err := exec.CommandContext(t.Context(), program).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return string(output)
 }
 
 func occupy(t *testing.T, name string, servers []*process.Server) {
@@ -69,10 +73,10 @@ func TestSoakTheGuidesProgramBehavesTheSameBeforeAndAfter(t *testing.T) {
 	for _, mark := range []string{"-", "+"} {
 		t.Run("lines with "+mark, func(t *testing.T) {
 			servers := process.Nodes(t, 1, process.Config{})
-			run := build(t, sideOf(diff, mark), servers)
-			assert.NotContains(t, run(), "another server")
+			program := build(t, sideOf(diff, mark), servers)
+			assert.NotContains(t, outputOf(t, program), "another server")
 			occupy(t, "report", servers)
-			assert.Contains(t, run(), "another server")
+			assert.Contains(t, outputOf(t, program), "another server")
 		})
 	}
 }
@@ -80,8 +84,32 @@ func TestSoakTheGuidesProgramBehavesTheSameBeforeAndAfter(t *testing.T) {
 func TestSoakTheREADMEsProgramRunsOrSkipsItsJob(t *testing.T) {
 	soak.Only(t)
 	servers := process.Nodes(t, 3, process.Config{})
-	run := build(t, firstBlock(t, "README.md", "go"), servers)
-	assert.Contains(t, run(), "settling")
+	program := build(t, firstBlock(t, "README.md", "go"), servers)
+	assert.Contains(t, outputOf(t, program), "settling")
 	occupy(t, "settle", servers)
-	assert.Contains(t, run(), "another server")
+	assert.Contains(t, outputOf(t, program), "another server")
+}
+
+func TestSoakTheREADMEsProgramReportsMissingServersWithinSeconds(t *testing.T) {
+	soak.Only(t)
+	for name, fault := range map[string]func(*process.Server) error{
+		"down": (*process.Server).Kill,
+		"hung": (*process.Server).Pause,
+	} {
+		t.Run(name, func(t *testing.T) {
+			servers := process.Nodes(t, 3, process.Config{})
+			program := build(t, firstBlock(t, "README.md", "go"), servers)
+			for _, s := range servers {
+				require.NoError(t, fault(s))
+			}
+
+			timing := soak.Begin(t)
+			began := time.Now()
+			output, err := exec.CommandContext(t.Context(), program).CombinedOutput()
+			assert.Less(timing, time.Since(began), 5*time.Second)
+			require.Error(t, err)
+			assert.Contains(t, string(output), "no quorum")
+			assert.Contains(t, string(output), servers[0].Addr())
+		})
+	}
 }

@@ -45,7 +45,7 @@ func startHost(t *testing.T, oldNew ...string) *host {
 	require.NoError(t, err)
 	_, port, _ := net.SplitHostPort(h.masters[0].Addr())
 	h.write("/usr/local/bin/redis-cli", "#!/bin/sh\nexec "+cli+" -p "+port+` "$@"`)
-	for _, name := range strings.Fields("settle backup report sync invoice export import vacuum") {
+	for _, name := range strings.Fields("settle poll rollup backup report digest sync invoice export import vacuum scheduler") {
 		h.write("/opt/"+name+"/run", "#!/bin/sh\necho "+name+" ${1:-$REDLOCK_PERIOD}")
 	}
 

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +32,7 @@ func typed(t *testing.T, transcript string) string {
 // runCrontab runs each entry once, and returns the metrics that node_exporter would then serve.
 func (h *host) runCrontab(crontab recipe.Crontab) (metrics string) {
 	h.Helper()
-	for _, command := range append(crontab.Hourly, crontab.Minutely...) {
+	for _, command := range slices.Concat(crontab.Hourly, crontab.EveryFiveMinutes, crontab.Minutely) {
 		assert.Empty(h, h.run(0, command), "cron would mail this")
 	}
 	files, err := filepath.Glob(h.relocate("/var/lib/prometheus/node-exporter/*.prom"))
@@ -50,6 +51,7 @@ func TestTheManualShowsTheCrontabOfTheExamples(t *testing.T) {
 	grantAccess, entries := monitor[0], monitor[1:]
 	assert.Contains(t, crontab, grantAccess)
 	assert.Equal(t, recipe.Lines(crontab), append(recipe.Lines(recipe.Code(t, oncePage, "From cron")), entries...))
+	assert.Equal(t, recipe.ParseCrontab(t, crontab).Env, recipe.CommonSchedules(t).Env)
 }
 
 func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
@@ -62,8 +64,9 @@ func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
 	assert.Empty(t, h.journal("redlock"))
 
 	assert.Regexp(t, `settle +ok`, h.run(0, typed(t, recipe.Code(t, oncePage, "See whether it ran"))))
-	assert.Contains(t, h.run(0, typed(t, recipe.Code(t, oncePage, "Retry or skip"))), "No host will run settle")
+	assert.Contains(t, h.run(0, typed(t, recipe.Code(t, oncePage, "Skip a run"))), "No host will run settle")
 	assert.Contains(t, h.run(0, recipe.Code(t, runbook, "Runbook")), "settle#done:")
+	assert.Equal(t, "scheduler\n", h.run(0, recipe.Code(t, "docs/command.md", "A daemon with standbys")))
 
 	// The runbook has one command that reads the counters, and one that deletes a foreign key.
 	h.run(0, "redlock run -fencing lock true; redlock repair")
@@ -72,6 +75,31 @@ func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
 	remove := regexp.MustCompile(`.*redis-cli EVAL.*`).FindString(recipe.Code(t, runbook, "A lock stays held"))
 	assert.Equal(t, "1\n", h.run(0, strings.Replace(remove, "KEY VALUE", "locks:import foreign", 1)))
 	h.assertNothingWasDenied()
+}
+
+func TestTheBackfillWorksWithoutTheVariablesOfTheCrontab(t *testing.T) {
+	h := startHost(t)
+	backfill := recipe.Code(t, oncePage, "Backfill a missed period")
+	backfill = strings.Replace(backfill, "REDLOCK_RESTART_GUARD=30s", "", 1) // the nodes have only just started
+
+	said := h.run(0, "unset REDLOCK_NODES_FILE REDLOCK_PREFIX\n"+backfill)
+	require.Regexp(t, `^settle \d{4}-\d\d-\d\d\n$`, said)
+	assert.Contains(t, h.run(0, "redlock inspect -all"), "settle#done:"+strings.Fields(said)[1])
+}
+
+func TestTheRunbookLeadsToTheCauseOfAFailedJob(t *testing.T) {
+	h := startHost(t)
+	h.write("/opt/settle/run", "#!/bin/sh\necho the disk is full; exit 3")
+	h.runCrontab(recipe.ParseCrontab(t, recipe.Code(t, oncePage, "From cron")))
+
+	assert.Regexp(t, `failed +1 +\S+:\d+ `, h.run(1, typed(t, recipe.Code(t, runbook, "The job failed"))))
+	assert.Regexp(t, `^the disk is full\n.*the job failed.* status=3\n$`, h.journal("settle"))
+}
+
+func TestThePlanOfTheManualNeedsNoNodes(t *testing.T) {
+	command := recipe.Code(t, "docs/choosing.md", "Choosing nodes and a TTL")
+	said := startHost(t).run(0, "unset REDLOCK_NODES_FILE REDLOCK_TTL REDLOCK_NODE_TIMEOUT\n"+command)
+	assert.Contains(t, said, "-ttl ")
 }
 
 func TestTheCommandsOfTheREADMEWork(t *testing.T) {

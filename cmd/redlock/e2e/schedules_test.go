@@ -36,7 +36,7 @@ func recentMonday() time.Time {
 	return now.AddDate(0, 0, -6-int(now.Weekday()))
 }
 
-// entriesOf returns the job entries of a crontab, without the pipe to logger. Each of them runs for
+// entriesOf returns the hourly entries of a crontab, without the pipe to logger. Each of them runs for
 // a recent Monday, so that the job is due and the test can cross the end of a period.
 func entriesOf(t *testing.T, crontab recipe.Crontab) (entries []entry) {
 	t.Helper()
@@ -58,12 +58,12 @@ func entriesOf(t *testing.T, crontab recipe.Crontab) (entries []entry) {
 func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 	h := startHost(t)
 	metrics := h.runCrontab(recipe.CommonSchedules(t))
-	jobs := strings.Fields("backup report sync-am sync-pm invoice export import vacuum")
+	jobs := strings.Fields("poll rollup backup report digest sync-am sync-pm invoice export import vacuum")
 	assert.Len(t, healthyJob.FindAllString(metrics, -1), len(jobs))
 	for _, job := range jobs {
 		if job != "report" { // today may be a day off; see the next test
 			program, _, _ := strings.Cut(job, "-")
-			assert.Regexp(t, `^`+program+` \d{4}-[\d-]+\n$`, h.journal(job))
+			assert.Regexp(t, `^`+program+` \d{4}-[\dWTZ:-]+\n$`, h.journal(job))
 		}
 	}
 	assert.Empty(t, h.journal("redlock"))

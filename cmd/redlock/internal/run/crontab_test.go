@@ -38,6 +38,9 @@ type installation struct {
 	jobs, monitors [][]string // the arguments of redlock in each entry
 	directory      string     // has the socket and the metrics file of the monitors
 
+	interval    time.Duration // between the ticks that start the jobs
+	programTime time.Duration // how long each program runs
+
 	// isDropped reports whether no host starts the named job at the current tick. It may be nil.
 	isDropped func(name string) bool
 
@@ -54,10 +57,7 @@ type programRun struct {
 	started         time.Time
 }
 
-const (
-	cronHosts   = 2
-	programTime = 10 * time.Minute // how long each program runs
-)
+const cronHosts = 2
 
 // simulateCrontab runs test in fake time. No entry runs before runCron is called.
 func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *installation)) {
@@ -66,8 +66,14 @@ func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *install
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(directory) })
 
-	in := &installation{directory: directory}
-	for _, command := range crontab.Hourly {
+	in := &installation{directory: directory, interval: time.Hour, programTime: 10 * time.Minute}
+	if len(crontab.EveryFiveMinutes) > 0 {
+		require.Empty(t, crontab.Hourly, "the jobs of an installation share their ticks")
+		in.interval = 5 * time.Minute
+		in.programTime = 2 * time.Minute
+	}
+
+	for _, command := range slices.Concat(crontab.Hourly, crontab.EveryFiveMinutes) {
 		in.jobs = append(in.jobs, recipe.Args(t, "sh", command))
 	}
 	for _, command := range crontab.Minutely {
@@ -85,7 +91,7 @@ func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *install
 	})
 }
 
-// tick starts every job on every host, as cron does at the start of an hour.
+// tick starts every job on every host, as cron does.
 func (in *installation) tick(hosts *sync.WaitGroup) {
 	for _, args := range in.jobs {
 		for range cronHosts {
@@ -138,7 +144,7 @@ func (in *installation) execute(job []string, period string) error {
 	in.mu.Lock()
 	in.runs = append(in.runs, programRun{programPath.ReplaceAllString(job[0], "$1"), period, time.Now()})
 	in.mu.Unlock()
-	time.Sleep(programTime)
+	time.Sleep(in.programTime)
 	return nil
 }
 
@@ -216,13 +222,13 @@ func runStatus(args []string) error {
 	return command.Run(context.Background(), args)
 }
 
-// runCron runs the crontab from the hour start until end. It calls observe a minute after each tick,
-// while the jobs of that tick are running. The recipes' periods and deadlines are whole hours, so
-// that covers every period and every deadline.
+// runCron runs the crontab from the tick start until end. It calls observe a minute after each tick,
+// while the jobs of that tick are running. The recipes' periods and deadlines are multiples of the
+// interval, so that covers every period and every deadline.
 func (in *installation) runCron(start, end time.Time, observe func()) {
 	var hosts sync.WaitGroup
-	for hour := start; hour.Before(end); hour = hour.Add(time.Hour) {
-		sleepUntil(hour)
+	for at := start; at.Before(end); at = at.Add(in.interval) {
+		sleepUntil(at)
 		in.tick(&hosts)
 		time.Sleep(time.Minute)
 		observe()

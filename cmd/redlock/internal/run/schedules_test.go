@@ -16,7 +16,14 @@ import (
 	"github.com/quorumlock/redlock/internal/sampling"
 )
 
-// An expectation is what the section "Common schedules" of docs/once.md says about one job.
+// longSchedules returns the common schedules whose periods are a day or longer.
+func longSchedules(t *testing.T) recipe.Crontab {
+	crontab := recipe.Schedules(t, "Daily", "Weekdays", "Weekly", "Monthly", "Yesterday's data", "No overlap", "Twice a day")
+	require.Equal(t, recipe.CommonSchedules(t).Hourly, crontab.Hourly, "a heading is missing")
+	return crontab
+}
+
+// An expectation is what docs/schedules.md says about one job of longSchedules.
 type expectation struct {
 	job, program string
 	hour         int // in Berlin
@@ -28,17 +35,24 @@ func everyDay(time.Time) bool { return true }
 func isWeekday(day time.Time) bool {
 	return day.Weekday() != time.Saturday && day.Weekday() != time.Sunday
 }
+func isWednesday(day time.Time) bool    { return day.Weekday() == time.Wednesday }
 func isFirstOfMonth(day time.Time) bool { return day.Day() == 1 }
 
 func dateOf(day time.Time) string     { return day.Format(time.DateOnly) }
 func dateBefore(day time.Time) string { return dateOf(day.AddDate(0, 0, -1)) }
 func monthOf(day time.Time) string    { return day.Format("2006-01") }
 
+func weekOf(day time.Time) string {
+	year, week := day.ISOWeek()
+	return fmt.Sprintf("%d-W%02d", year, week)
+}
+
 var expectations = []expectation{
 	{"backup", "backup", 2, everyDay, dateOf},
 	{"report", "report", 7, isWeekday, dateOf},
 	{"sync-am", "sync", 9, everyDay, dateOf},
 	{"sync-pm", "sync", 17, everyDay, dateOf},
+	{"digest", "digest", 4, isWednesday, weekOf},
 	{"invoice", "invoice", 6, isFirstOfMonth, monthOf},
 	{"export", "export", 3, everyDay, dateBefore},
 	{"import", "import", 1, everyDay, dateOf},
@@ -98,7 +112,7 @@ func assertSchedules(t *testing.T, clockChange, start, end time.Time) {
 	for _, e := range expectations {
 		allHealthy[e.job] = true
 	}
-	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+	simulateCrontab(t, longSchedules(t), func(in *installation) {
 		in.install(start)
 		in.runCron(start, end, func() {
 			hours := int(time.Since(clockChange).Hours())
@@ -123,7 +137,7 @@ func (in *installation) assertNoOverlap(a, b string) {
 	for _, r := range in.runs {
 		if r.program == a || r.program == b {
 			assert.False(in.t, r.started.Before(free), "%s starts at %v, during another run", r.program, r.started)
-			free = r.started.Add(programTime)
+			free = r.started.Add(in.programTime)
 		}
 	}
 }
@@ -131,7 +145,7 @@ func (in *installation) assertNoOverlap(a, b string) {
 // Both names of the job that runs twice a day are due at the first tick.
 func TestCommonSchedulesDoNotOverlapWhenTheyAreInstalled(t *testing.T) {
 	start := inBerlin(t, time.April, 1)
-	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+	simulateCrontab(t, longSchedules(t), func(in *installation) {
 		in.runCron(start, start.Add(time.Hour), func() {})
 		require.Len(in.t, in.runs, len(expectations))
 		in.assertNoOverlap("sync", "sync")
@@ -145,7 +159,7 @@ func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
 	for _, e := range expectations {
 		due[e.job] = day.Add(time.Duration(e.hour) * time.Hour)
 	}
-	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+	simulateCrontab(t, longSchedules(t), func(in *installation) {
 		in.install(day)
 		in.isDropped = func(job string) bool {
 			late := time.Since(due[job])
@@ -164,6 +178,37 @@ func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestShortSchedulesRunOncePerPeriodAndAlertIfARunIsMissing(t *testing.T) {
+	for _, c := range []struct {
+		heading, job   string
+		period, within time.Duration
+	}{
+		{heading: "Every five minutes", job: "poll", period: 5 * time.Minute, within: 5 * time.Minute},
+		{heading: "Hourly", job: "rollup", period: time.Hour, within: 20 * time.Minute},
+	} {
+		t.Run(c.heading, func(t *testing.T) {
+			const periods = 3
+			start := january(1, "23:00:00")
+			end := start.Add(periods * c.period)
+
+			simulateCrontab(t, recipe.Schedules(t, c.heading), func(in *installation) {
+				in.isDropped = func(string) bool { return !time.Now().Before(end) }
+				in.runCron(start, end.Add(2*c.within), func() {
+					isOverdue := time.Since(end) > c.within
+					assert.Equal(in.t, map[string]bool{c.job: !isOverdue}, in.health(), time.Now())
+				})
+
+				require.Len(in.t, in.runs, periods)
+				for i, r := range in.runs {
+					due := start.Add(time.Duration(i) * c.period)
+					assert.Equal(in.t, due.Format(time.RFC3339), r.period)
+					assert.WithinDuration(in.t, due, r.started, time.Minute)
+				}
+			})
+		})
+	}
 }
 
 // An installation may still have lines that take the shared lock inside "redlock once". They lock in
@@ -185,12 +230,12 @@ func TestSharedLocksWorkBesideLinesWithTheOppositeOrder(t *testing.T) {
 		assert.NotEqual(in.t, in.runs[0].program, in.runs[1].program)
 		in.assertNoOverlap("import", "vacuum")
 		longestDelay := 2 * cronHosts * (2*time.Minute + time.Second) // for each job and changed host
-		assert.WithinDuration(in.t, tick, in.runs[1].started, programTime+longestDelay)
+		assert.WithinDuration(in.t, tick, in.runs[1].started, in.programTime+longestDelay)
 	})
 }
 
 func TestSinceKeepsTheMonthlyScheduleFromRunningWhenItIsInstalled(t *testing.T) {
-	advice := regexp.MustCompile("`(-period month -since 2026-07-01)`").FindStringSubmatch(recipe.File(t, "docs/once.md"))
+	advice := regexp.MustCompile("`(-period month -since 2026-07-01)`").FindStringSubmatch(recipe.File(t, recipe.SchedulesPage))
 	require.NotNil(t, advice)
 	crontab := recipe.Schedules(t, "Monthly")
 	crontab.Hourly[0] = strings.Replace(crontab.Hourly[0], "-period month", advice[1], 1)

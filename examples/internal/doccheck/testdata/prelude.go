@@ -10,6 +10,7 @@ import (
 	_ "errors"
 	_ "fmt"
 	_ "log"
+	_ "math/rand/v2"
 	_ "net/http"
 	_ "os"
 	_ "os/signal"
