@@ -60,7 +60,7 @@ func TestTheWorkloadEndsWithOneRowPerNodeCount(t *testing.T) {
 func TestTheLossGuardAddsNoCommandsAndReportsItsDelay(t *testing.T) {
 	status, out, _ := runWorkload(t, "-masters 3 -job 30s -rate 1/m -loss-guard 30s")
 	assert.Equal(t, command.AsPredicted, status, out)
-	assert.Regexp(t, `(?s)30\.302s.*Warning.*PASS: 2 of 2`, out)
+	assert.Regexp(t, `(?s)30\.302s.*Warning.*Downtime excludes.*PASS: 2 of 2`, out)
 }
 
 func TestErrorsForInvalidWorkloadFlagsSuggestAFix(t *testing.T) {

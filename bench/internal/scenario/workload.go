@@ -228,6 +228,9 @@ func (r *workloadRun) reportSummary() {
 	r.scaledSection("workload-summary", "Summary by node count", "Commands are measured, and the other figures are computed.")
 	r.note("Commands are those that the nodes receive.")
 	r.note("Downtime is for nodes that fail independently, each down %.4g%% of the time.", 100*r.Workload.Down)
+	if r.sample.LossGuard > 0 {
+		r.note("Downtime excludes the time in which the loss guard delays locks; see the previous table.")
+	}
 
 	for _, row := range r.rows {
 		tolerated := row.nodes - quorum.Majority(row.nodes)
