@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -94,6 +95,16 @@ func TestTheRunbookLeadsToTheCauseOfAFailedJob(t *testing.T) {
 
 	assert.Regexp(t, `failed +1 +\S+:\d+ `, h.run(1, typed(t, recipe.Code(t, runbook, "The job failed"))))
 	assert.Regexp(t, `^the disk is full\n.*the job failed.* status=3\n$`, h.journal("settle"))
+}
+
+func TestTheRunbooksSkipKeepsAJobFromRunningOnEmptyNodes(t *testing.T) {
+	h := startHost(t)
+	job := entriesOf(t, recipe.ParseCrontab(t, recipe.Code(t, oncePage, "From cron")))[0]
+	day := job.period[:len(time.DateOnly)]
+
+	skip := strings.Replace(recipe.Code(t, runbook, "A node that restarts"), "2026-06-30", day, 1)
+	assert.Contains(t, h.run(0, skip), "No host will run settle for "+day)
+	assert.NotContains(t, h.run(0, job.command), "settle "+day+"\n")
 }
 
 func TestThePlanOfTheManualNeedsNoNodes(t *testing.T) {
