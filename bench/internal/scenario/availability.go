@@ -40,6 +40,12 @@ var Availability = Scenario{
 
 const microsecondsAYear = 365.25 * 24 * 3600 * 1e6
 
+// downtimePerYear returns the microseconds per year without a quorum. down is the fraction of time
+// for which each node is down.
+func downtimePerYear(nodes int, down float64) float64 {
+	return (1 - cost.Availability(nodes, down)) * microsecondsAYear
+}
+
 func (e *Env) measureAvailability(ctx context.Context, n int) error {
 	need := quorum.Majority(n)
 	down, wrongDown, err := tryEverySubset(ctx, n, (*redlocktest.Node).Down)
@@ -62,7 +68,7 @@ func (e *Env) measureAvailability(ctx context.Context, n int) error {
 		add("quorum", report.Number, float64(need), nil)
 		add("failures survived", report.Number, float64(n-need), nil)
 		add("closed form", report.Nines, cost.Availability(n, p), nil)
-		add("without, a year", report.Time, (1-cost.Availability(n, p))*microsecondsAYear, nil)
+		add("without, a year", report.Time, downtimePerYear(n, p), nil)
 		add("every set down", report.Nines, totalProbability(down, n, p), nil)
 		add("every set hung", report.Nines, totalProbability(hung, n, p), nil)
 		add("at random", report.Nines, random, nil)

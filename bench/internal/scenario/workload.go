@@ -199,7 +199,7 @@ func (r *workloadRun) reportNetwork() {
 			row.sample("", "in per second", report.Bytes, m.BytesIn/seconds),
 			row.sample("", "out per second", report.Bytes, m.BytesOut/seconds),
 			row.sample("", "availability", report.Nines, available),
-			row.sample("", "downtime per year", report.Time, (1-available)*microsecondsAYear),
+			row.sample("", "downtime per year", report.Time, downtimePerYear(row.nodes, r.Workload.Down)),
 		)
 	}
 }
@@ -235,12 +235,11 @@ func (r *workloadRun) reportSummary() {
 	for _, row := range r.rows {
 		tolerated := row.nodes - quorum.Majority(row.nodes)
 		rate := row.measured.Received / r.sample.Interval.Seconds()
-		available := cost.Availability(row.nodes, r.Workload.Down)
 		r.Add(
 			row.sample("", "failures tolerated", report.Number, float64(tolerated)),
 			row.sample("", "commands/s in all", report.Rate, withoutFloatError(rate)),
 			row.sample("", "commands/s per node", report.Rate, withoutFloatError(rate/float64(row.nodes))),
-			row.sample("", "downtime per year", report.Time, (1-available)*microsecondsAYear),
+			row.sample("", "downtime per year", report.Time, downtimePerYear(row.nodes, r.Workload.Down)),
 		)
 	}
 }
