@@ -54,6 +54,20 @@ func entriesOf(t *testing.T, crontab recipe.Crontab) (entries []entry) {
 	return entries
 }
 
+// periodPattern returns a regular expression for the period IDs of a job of the common schedules.
+func periodPattern(job string) string {
+	switch job {
+	case "poll":
+		return `\d{4}-\d\d-\d\dT\d\d:\d[05]:00Z`
+	case "rollup":
+		return `\d{4}-\d\d-\d\dT\d\d:00:00Z`
+	case "digest":
+		return `\d{4}-W\d\d`
+	default: // a day or a month
+		return `\d{4}-[\d-]+`
+	}
+}
+
 // This test runs each entry once. The tests of package run check the days and hours in fake time.
 func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 	h := startHost(t)
@@ -63,7 +77,7 @@ func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 	for _, job := range jobs {
 		if job != "report" { // today may be a day off; see the next test
 			program, _, _ := strings.Cut(job, "-")
-			assert.Regexp(t, `^`+program+` \d{4}-[\dWTZ:-]+\n$`, h.journal(job))
+			assert.Regexp(t, `^`+program+` `+periodPattern(job)+`\n$`, h.journal(job))
 		}
 	}
 	assert.Empty(t, h.journal("redlock"))
