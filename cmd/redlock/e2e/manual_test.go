@@ -109,8 +109,11 @@ func TestTheRunbooksSkipKeepsAJobFromRunningOnEmptyNodes(t *testing.T) {
 
 func TestThePlanOfTheManualNeedsNoNodes(t *testing.T) {
 	command := recipe.Code(t, "docs/choosing.md", "Choosing nodes and a TTL")
-	said := startHost(t).run(0, "unset REDLOCK_NODES_FILE REDLOCK_TTL REDLOCK_NODE_TIMEOUT\n"+command)
-	assert.Contains(t, said, "-ttl ")
+	c := fleet{}.command(t, recipe.Args(t, "sh", command)...)
+	c.cmd.Env = append(c.cmd.Env, "REDLOCK_TTL=", "REDLOCK_NODE_TIMEOUT=")
+
+	require.Zero(t, c.run())
+	assert.Contains(t, c.output(), "-ttl ")
 }
 
 func TestTheCommandsOfTheREADMEWork(t *testing.T) {
