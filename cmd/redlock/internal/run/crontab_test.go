@@ -222,7 +222,7 @@ func runStatus(args []string) error {
 	return command.Run(context.Background(), args)
 }
 
-// runCron runs the crontab from the tick start until end. It calls observe a minute after each tick,
+// runCron runs the crontab from start until end. It calls observe a minute after each tick,
 // while the jobs of that tick are running. The recipes' periods and deadlines are multiples of the
 // interval, so that covers every period and every deadline.
 func (in *installation) runCron(start, end time.Time, observe func()) {
