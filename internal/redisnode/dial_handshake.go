@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -153,7 +154,9 @@ type lentSocket struct {
 	unread   []byte // the rest of the current reply
 	refusal  error  // the error reply to HELLO, which go-redis discards
 
-	isSentinel bool // according to the reply to HELLO
+	awaitsReply bool // go-redis has written since its last read
+	isPolling   bool // go-redis is polling for push messages; see SetReadDeadline
+	isSentinel  bool // according to the reply to HELLO
 }
 
 // dial returns the socket once. Dialing outside go-redis keeps it from logging
@@ -165,7 +168,31 @@ func (l *lentSocket) dial(context.Context, string, string) (net.Conn, error) {
 	return l, nil
 }
 
+// SetReadDeadline detects a poll for push messages, which is a read with a deadline that follows no
+// command. On Windows, go-redis before v9.22 polls around every RESP3 command, even before HELLO.
+//
+// A poll never reaches the socket, because go-redis would leave its deadline set for the next reply.
+// It could find nothing anyway, since the socket discards push messages.
+func (l *lentSocket) SetReadDeadline(deadline time.Time) error {
+	l.isPolling = !deadline.IsZero() && !l.awaitsReply
+	if l.isPolling {
+		return nil
+	}
+	return l.socket.SetReadDeadline(deadline)
+}
+
+func (l *lentSocket) Write(b []byte) (int, error) {
+	l.awaitsReply = true
+	l.isPolling = false
+	return l.socket.Write(b)
+}
+
 func (l *lentSocket) Read(b []byte) (int, error) {
+	if l.isPolling {
+		return 0, os.ErrDeadlineExceeded
+	}
+
+	l.awaitsReply = false
 	if len(l.unread) == 0 {
 		if err := l.nextReply(); err != nil {
 			return 0, err
