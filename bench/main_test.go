@@ -12,7 +12,13 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testenv"
 )
+
+func TestMain(m *testing.M) {
+	testenv.Clear()
+	m.Run()
+}
 
 // build builds the command in a temporary folder, and returns the path of the program.
 func build(t *testing.T) string {

@@ -16,6 +16,7 @@ GOFLAGS+=' -trimpath'
 export GOFLAGS
 
 source .ci/lib/docker.sh
+source .ci/lib/settings.sh
 
 temporary=$(mktemp -d)
 current_step=

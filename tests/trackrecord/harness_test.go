@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/internal/testenv"
 )
 
 var (
@@ -22,6 +23,8 @@ var (
 // PASS.
 func test(t *testing.T, config harness.Config) {
 	t.Helper()
+	testenv.Clear() // not in TestMain, which only the build for rueidislock has
+
 	s, err := harness.Load(*scenario)
 	if err != nil {
 		t.Fatal(err)

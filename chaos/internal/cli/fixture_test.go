@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testenv"
 )
 
 // commandVariable is the environment variable that makes the test binary run the chaos command
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(commandVariable) != "" {
 		os.Exit(Main())
 	}
+	testenv.Clear()
 	os.Exit(m.Run())
 }
 

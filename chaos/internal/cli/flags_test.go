@@ -11,7 +11,6 @@ import (
 
 func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 	url := "redis://" + forbiddenAddr(t)
-	t.Setenv(nodesEnv, "")
 	for args, want := range map[string]string{
 		"-backend cloud":              "want one of embedded, sim, wire, process",
 		"-nodes 4":                    "want 3, 5 or 7",

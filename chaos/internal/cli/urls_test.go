@@ -327,7 +327,6 @@ func TestTheNodesOfTheRedlockCommandAreTheLastChoice(t *testing.T) {
 	}
 	nodes, variable, flag := three(), three(), three()
 	t.Setenv("REDLOCK_NODES", nodes)
-	t.Setenv("REDLOCK_CHAOS_URLS", "")
 	require.Empty(t, chosen())
 	require.Equal(t, nodes, chosen("-backend", "urls"))
 	t.Setenv("REDLOCK_CHAOS_URLS", variable)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testenv"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
@@ -21,6 +22,8 @@ import (
 const longTTL = 10 * time.Minute
 
 func TestMain(m *testing.M) {
+	testenv.Clear()
+
 	// Most of a test's time is spent waiting for its Cluster to form. The command line can override this.
 	_ = flag.Set("test.parallel", "16")
 	code := m.Run()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/quorumlock/redlock/internal/testenv"
 )
 
 // programEnv is the environment variable that makes the test binary run the named helper program
@@ -25,6 +27,8 @@ func TestMain(m *testing.M) {
 		programs[name]()
 		return
 	}
+	testenv.Clear()
+
 	flag.Parse()
 	// The parallel tests mostly wait, so run more of them at once than there are CPUs.
 	chosen := false

@@ -22,6 +22,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testenv"
 )
 
 // limit is a generous timeout that only guards against hangs.
@@ -30,6 +31,8 @@ const limit = time.Minute
 // "redlock doctor" watches the clocks for 2 s, and for up to 20 s on a slow machine. The tests are
 // idle meanwhile, so TestMain runs more tests in parallel than there are CPUs.
 func TestMain(m *testing.M) {
+	testenv.Clear()
+
 	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
 	}

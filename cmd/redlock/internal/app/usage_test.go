@@ -109,7 +109,6 @@ func TestHelpAndVersionAloneExitZero(t *testing.T) {
 }
 
 func TestTheDefaultTTLOfDoctorIsTheRestartGuard(t *testing.T) {
-	t.Setenv("REDLOCK_NODES", "")
 	_, _, errs := runLine("doctor -restart-guard 10s")
 	assert.Contains(t, errs, "no nodes", "the flags are valid")
 }

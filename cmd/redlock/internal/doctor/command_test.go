@@ -10,8 +10,6 @@ import (
 )
 
 func TestUsageErrorsNameTheCauseAndHidePasswords(t *testing.T) {
-	t.Setenv("REDLOCK_NODES", "")
-	t.Setenv("REDLOCK_NODES_FILE", "")
 	for _, c := range []struct{ args, want string }{
 		{"-doctor-user hunter2", "USER:PASSWORD"},
 		{"-doctor-user doctor hunter2", "USER:PASSWORD"},
