@@ -36,10 +36,18 @@ type addressedConn struct {
 
 func (c addressedConn) RemoteAddr() net.Addr { return &net.UnixAddr{Name: c.addr} }
 
+// directClient returns a client whose commands take no fake time. With RESP3 on Windows, go-redis
+// would wait for push messages around every command.
+func directClient(server *embedded.Node) *redis.Client {
+	options := server.Options()
+	options.Protocol = 2
+	return redis.NewClient(options)
+}
+
 func newSentinelGroup(t *testing.T) *sentinelGroup {
 	servers, stop := embedded.Start(2)
 	t.Cleanup(stop)
-	g := &sentinelGroup{master: redis.NewClient(servers[0].Options()), replica: redis.NewClient(servers[1].Options())}
+	g := &sentinelGroup{master: directClient(servers[0]), replica: directClient(servers[1])}
 
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		if err := wait.For(ctx, ms); err != nil { // a lookup takes longer than a command

@@ -35,7 +35,12 @@ func start(t *testing.T) (*embedded.Node, *redis.Client) {
 }
 
 func connect(t *testing.T, node *embedded.Node) *redis.Client {
+	return connectWithProtocol(t, node, 3)
+}
+
+func connectWithProtocol(t *testing.T, node *embedded.Node, protocol int) *redis.Client {
 	options := node.Options()
+	options.Protocol = protocol
 	options.MaxRetries, options.DialerRetries = -1, 1
 	options.ReadTimeout, options.ContextTimeoutEnabled = -1, true
 	client := redis.NewClient(options)
@@ -52,6 +57,15 @@ func inBubble(t *testing.T, f func(t *testing.T, node *embedded.Node, client *re
 	})
 }
 
+// inExactTime is like inBubble, but the client's commands take no fake time. With RESP3 on Windows,
+// go-redis would wait for push messages around every command.
+func inExactTime(t *testing.T, f func(t *testing.T, node *embedded.Node, client *redis.Client)) {
+	t.Helper()
+	inBubble(t, func(t *testing.T, node *embedded.Node, _ *redis.Client) {
+		f(t, node, connectWithProtocol(t, node, 2))
+	})
+}
+
 func lock(t *testing.T, client *redis.Client, key, token string, ttl time.Duration) bool {
 	t.Helper()
 	ok, err := client.SetNX(t.Context(), key, token, ttl).Result()
@@ -60,7 +74,7 @@ func lock(t *testing.T, client *redis.Client, key, token string, ttl time.Durati
 }
 
 func TestKeyExpiresExactlyAtTheEndOfItsTTL(t *testing.T) {
-	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
+	inExactTime(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		require.True(t, lock(t, client, "k", "a", 1500*time.Millisecond))
 
 		time.Sleep(1500*time.Millisecond - time.Nanosecond)
@@ -95,7 +109,7 @@ func TestInspectionSeesExpiryWithoutACommand(t *testing.T) {
 }
 
 func TestScriptRunsByItsHash(t *testing.T) {
-	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
+	inExactTime(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		ctx := t.Context()
 		require.True(t, lock(t, client, "k", "a", time.Second))
 		require.ErrorContains(t, extend.EvalSha(ctx, client, []string{"k"}, "a", 9000).Err(), "NOSCRIPT")
@@ -130,7 +144,7 @@ func TestChangingTheClockChangesWhenKeysExpire(t *testing.T) {
 		{"half as fast", func(n *embedded.Node) { n.Clock().SetRate(0.5) }, 20 * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
+			inExactTime(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 				require.True(t, lock(t, client, "k", "a", 10*time.Second))
 				test.skew(node)
 				if test.lives > 0 {

@@ -45,7 +45,7 @@ func TestWatchReportsTheChangesThatCommandsMake(t *testing.T) {
 }
 
 func TestReviewReportsClockChangesAndLostKeys(t *testing.T) {
-	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
+	inExactTime(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		var told []embedded.Change
 		node.Watch(func(c embedded.Change) { told = append(told, c) })
 		require.True(t, lock(t, client, "k", "a", time.Minute))
