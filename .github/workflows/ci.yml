@@ -31,6 +31,9 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - name: Install servers
         run: sudo .ci/packages
+      - name: Install emulators
+        if: matrix.script == 'soak'
+        run: sudo .ci/packages emulators
       - run: .ci/${{ matrix.script }}
       - uses: actions/upload-artifact@v7
         if: failure() && matrix.script == 'soak'
@@ -48,6 +51,22 @@ jobs:
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run packages other-servers
+
+  other-systems:
+    name: go test on ${{ matrix.runner }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.26.8"
+          cache-dependency-path: "**/go.sum"
+      - run: go test ./...
 
   oldest-go:
     runs-on: ubuntu-24.04
