@@ -192,6 +192,75 @@ func TestCallersBehindALongPollSeeAnOutageBeginAndEnd(t *testing.T) {
 	}
 }
 
+func TestACallerInLineIgnoresARestartWindowThatHasEnded(t *testing.T) {
+	for _, nodes := range []int{1, 3, 5} {
+		withFixture(t, nodes, guarded(), func(t *testing.T, c *fixture) {
+			restart(c.nodes...)
+			first := startWaiter(t, c.client)
+			require.ErrorIs(t, c.client.Do(shortContext(t), lockName, guard, mustNotRun), redlock.ErrRestarted)
+
+			// The next call begins after the window, and ends before any node has replied again.
+			time.Sleep(guardWindow - shortLimit - time.Nanosecond)
+			c.each(func(n *redlocktest.Node) { n.Slow(40 * time.Millisecond) })
+			time.Sleep(time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			defer cancel()
+
+			err := c.client.Do(ctx, lockName, guard, mustNotRun)
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+			assert.NotErrorIs(t, err, redlock.ErrNoQuorum)
+			assert.NoError(t, (<-first).err)
+		})
+	}
+}
+
+// rejectedClient returns a client whose nodes answer op with err. Its waiters rarely repeat an attempt.
+func (c *fixture) rejectedClient(op node.Op, err error) *redlock.Client {
+	opts := &redlock.Options{RetryMin: time.Minute, RetryMax: time.Minute}
+	return c.interceptedClient(opts, func(_ int, conn node.Node, r *node.Request) {
+		if r.Op != op {
+			conn.Send(r)
+		} else if r.Begin() {
+			r.Answer(node.Answer{Vote: node.VoteError, Err: err})
+		}
+	})
+}
+
+func TestACallerInLineIgnoresAnEndedOutageOfNodesWithAnotherFault(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		denied := node.ConfigError(errors.New("NOPERM no permissions to run the 'pexpire' command"))
+		client := c.rejectedClient(node.OpExtend, denied)
+		other, err := client.TryAcquire(t.Context(), "other", time.Minute)
+		require.NoError(t, err)
+		require.ErrorContains(t, other.Extend(t.Context(), time.Hour), "NOPERM")
+
+		c.each((*redlocktest.Node).Down)
+		startWaiter(t, client)
+		time.Sleep(time.Second)
+		requireClass(t, redlock.ErrNoQuorum, waitForLock(shortContext(t), client))
+
+		c.each((*redlocktest.Node).Up)
+		require.NoError(t, client.Ping(t.Context()))
+		err = waitForLock(shortContext(t), client)
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.NotErrorIs(t, err, redlock.ErrNoQuorum)
+	})
+}
+
+func TestACallerInLineIsToldThatTheNodesAreStillFull(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		client := c.rejectedClient(node.OpAcquire, errors.New("OOM command not allowed"))
+		startWaiter(t, client)
+		time.Sleep(time.Second)
+		_, err := client.Look(t.Context(), lockName)
+		require.NoError(t, err)
+
+		err = waitForLock(shortContext(t), client)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		assert.ErrorContains(t, err, "OOM")
+	})
+}
+
 func TestTheEndOfAPollDoesNotHideAnOutage(t *testing.T) {
 	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		mustAcquire(t, c.contender("holder"), time.Hour)

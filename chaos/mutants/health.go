@@ -58,6 +58,11 @@ var healthMutants = []Mutant{
 		Trials: byTest("TestAQuietClientReportsAFaultForAsLongAsItLasts"), Killers: []string{killTest},
 	},
 	{
+		Name: "outage-outlasts-restart-window", Breaks: "a caller in line reports a restart window that ended before its call",
+		Edits:  []Edit{{"Member.StillFails", "m.failure(node.OpAcquire, key).Vote.Failed()", "hit(!m.IsUp())"}},
+		Trials: byTest("TestACallerInLineIgnoresARestartWindowThatHasEnded"), Killers: []string{killTest},
+	},
+	{
 		Name: "recheck-keeps-its-key", Breaks: "the check of a failed node leaves its key until it expires",
 		Edits:  []Edit{{"recheck.answered", "r.key.Discard()", "reached()"}},
 		Trials: byTest("TestACheckOfAFailedNodeLeavesNoKey"), Killers: []string{killTest},

@@ -47,6 +47,23 @@ func TestAFailureToQueueConcernsOnlyItsSlot(t *testing.T) {
 	assert.True(t, s.Members[0].CanQueue("b"))
 }
 
+func TestAFailingShardDoesNotHideTheRecoveryOfAnother(t *testing.T) {
+	s, _ := newShardedSet(t)
+	m := s.Members[0]
+	answer := func(key string, a node.Answer) {
+		request := node.NewRequest(&node.Command{Op: node.OpAcquire, Key: key}, time.Second, func(node.Answer) {})
+		m.Observe(request, Observation{Answer: a})
+	}
+	full := errors.New("OOM command not allowed")
+	answer("a", node.Answer{Vote: node.VoteError, Err: full})
+	answer("b", node.Answer{Vote: node.VoteError, Err: full})
+	answer("a", node.Answer{Vote: node.VoteYes})
+
+	earlier := Reply{Vote: node.VoteError, Err: full}
+	assert.False(t, m.StillFails("a", earlier))
+	assert.True(t, m.StillFails("b", earlier))
+}
+
 func TestEachShardHasItsOwnHealth(t *testing.T) {
 	type event struct {
 		shard string
