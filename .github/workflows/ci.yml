@@ -20,7 +20,7 @@ jobs:
       matrix:
         script: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["run", "soak"]' || '["run"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
         with:
