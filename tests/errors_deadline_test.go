@@ -261,6 +261,25 @@ func TestACallerInLineIsToldThatTheNodesAreStillFull(t *testing.T) {
 	})
 }
 
+func TestACallerInLineIsToldOfAnOutageIfItsNodesReturnReadOnly(t *testing.T) {
+	opts := &redlock.Options{RetryMin: time.Minute, RetryMax: time.Minute}
+	withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
+		c.each((*redlocktest.Node).Down)
+		startWaiter(t, c.client)
+		time.Sleep(time.Second)
+
+		// The nodes reject a write, and then answer a read.
+		c.each((*redlocktest.Node).Up)
+		c.each(func(n *redlocktest.Node) { n.Answer(errors.New("READONLY")) })
+		require.ErrorIs(t, c.client.Ping(t.Context()), redlock.ErrNoQuorum)
+		c.each(func(n *redlocktest.Node) { n.Answer(nil) })
+		_, err := c.client.Look(t.Context(), lockName)
+		require.NoError(t, err)
+
+		requireClass(t, redlock.ErrNoQuorum, waitForLock(shortContext(t), c.client))
+	})
+}
+
 func TestTheEndOfAPollDoesNotHideAnOutage(t *testing.T) {
 	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		mustAcquire(t, c.contender("holder"), time.Hour)

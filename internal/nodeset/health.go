@@ -126,9 +126,11 @@ func (h *health) state() State {
 // isRejecting reports whether the node's latest reply was an error that other requests will probably
 // get too, as from a server that is loading. Other faulty nodes may still vote: a missing permission,
 // for example, concerns only some commands or keys.
-func (h *health) isRejecting() bool {
+func (h *health) isRejecting() bool { return h.rejected && h.hasTransientRejection() }
+
+func (h *health) hasTransientRejection() bool {
 	isTransient := func(r rejection) bool { return r.kind != "" && !r.permanent }
-	return h.rejected && slices.ContainsFunc(h.rejections[:], isTransient)
+	return slices.ContainsFunc(h.rejections[:], isTransient)
 }
 
 // record records the answer to op, with or without a reply, and reports whether that is a change.

@@ -59,9 +59,8 @@ func TestAFailingShardDoesNotHideTheRecoveryOfAnother(t *testing.T) {
 	answer("b", node.Answer{Vote: node.VoteError, Err: full})
 	answer("a", node.Answer{Vote: node.VoteYes})
 
-	earlier := Reply{Vote: node.VoteError, Err: full}
-	assert.False(t, m.StillFails("a", earlier))
-	assert.True(t, m.StillFails("b", earlier))
+	assert.False(t, m.StillFails("a"))
+	assert.True(t, m.StillFails("b"))
 }
 
 func TestEachShardHasItsOwnHealth(t *testing.T) {

@@ -48,7 +48,7 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 	replies := slices.Clone(f.Replies)
 	for i := range replies {
 		replies[i].Found = token.Found{}
-		if nodes.Members[i].StillFails(l.waiter.spec.Key, replies[i]) {
+		if replies[i].Vote.Failed() && nodes.Members[i].StillFails(l.waiter.spec.Key) {
 			stillFailing++
 		}
 	}
