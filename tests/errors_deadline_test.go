@@ -214,15 +214,12 @@ func TestACallerInLineIgnoresARestartWindowThatHasEnded(t *testing.T) {
 	}
 }
 
-// rejectedClient returns a client whose nodes answer op with err. Its waiters rarely repeat an attempt.
+// rejectedClient returns a client whose nodes answer op with err. Its backoff is a minute.
 func (c *fixture) rejectedClient(op node.Op, err error) *redlock.Client {
 	opts := &redlock.Options{RetryMin: time.Minute, RetryMax: time.Minute}
 	return c.interceptedClient(opts, func(_ int, conn node.Node, r *node.Request) {
-		if r.Op != op {
-			conn.Send(r)
-		} else if r.Begin() {
-			r.Answer(node.Answer{Vote: node.VoteError, Err: err})
-		}
+		n := refusing{Node: conn, op: op, err: err}
+		n.Send(r)
 	})
 }
 
