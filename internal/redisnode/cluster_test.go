@@ -267,6 +267,7 @@ func TestAFencedAcquisitionRetriesWithItsCounterWithinTheTimeout(t *testing.T) {
 				a.reply(replyTryAgain)
 			case last := <-answer:
 				assert.ErrorIs(t, last.Err, cluster.ErrMigrating)
+				assert.True(t, redisnode.IsTransient(last.Err))
 				assert.Less(t, time.Since(start), nodeTimeout)
 				assert.Greater(t, tries, 3)
 				return

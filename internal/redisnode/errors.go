@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -146,12 +147,12 @@ var transientReplies = []string{
 	"ERR max number of clients",
 }
 
-// transientErrors are the errors of a connection that is slow or has ended, while its server may be
-// healthy.
+// transientErrors are the errors of a connection that is slow or has ended, and of a key that is
+// moving to another server. The server may be healthy.
 var transientErrors = []error{
 	node.ErrTimeout, errNotConnected, errStillSilent,
 	io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed,
-	errHungUp, errMasterMoved, errFormerMaster,
+	errHungUp, errMasterMoved, errFormerMaster, cluster.ErrMigrating,
 }
 
 // IsTransient reports whether a request that has failed with err may succeed in a moment. That
@@ -168,22 +169,29 @@ func IsTransient(err error) bool {
 	}
 }
 
-// hasReply reports whether err, or an error that it wraps, begins with one of the prefixes. It also
-// matches such an error inside a script's error; see scriptFailed.
+// hasReply reports whether err, or any error in its tree, begins with one of the prefixes.
 func hasReply(err error, prefixes []string) bool {
-	for ; err != nil; err = errors.Unwrap(err) {
-		text := err.Error()
-		inside := func(prefix string) bool {
-			return strings.Contains(text, ": "+prefix) || strings.Contains(text, ": -"+prefix)
-		}
-		if strings.HasPrefix(text, scriptFailed) && slices.ContainsFunc(prefixes, inside) {
-			return true
-		}
-		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) }) {
-			return true
-		}
+	if err == nil {
+		return false
 	}
-	return false
+
+	text := err.Error()
+	if slices.ContainsFunc(prefixes, func(prefix string) bool { return beginsWith(text, prefix) }) {
+		return true
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok { // errors.Unwrap returns nil for these
+		return slices.ContainsFunc(joined.Unwrap(), func(e error) bool { return hasReply(e, prefixes) })
+	}
+	return hasReply(errors.Unwrap(err), prefixes)
+}
+
+// beginsWith reports whether reply has the prefix, or is a script's error that quotes such a reply; see
+// scriptFailed.
+func beginsWith(reply, prefix string) bool {
+	if strings.HasPrefix(reply, prefix) {
+		return true
+	}
+	return strings.HasPrefix(reply, scriptFailed) && (strings.Contains(reply, ": "+prefix) || strings.Contains(reply, ": -"+prefix))
 }
 
 // isTLSConfig reports whether err is a certificate error, a TLS alert or a TLS mismatch.

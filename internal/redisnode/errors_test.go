@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/quorumlock/redlock/node"
 )
@@ -61,4 +62,15 @@ func TestOnlyADeniedKeyIsBlamedOnThePrefix(t *testing.T) {
 			t.Errorf("%s: names the prefix: %v", got, !want)
 		}
 	}
+}
+
+func TestAReplyIsRecognizedInAnErrorWithSeveralCauses(t *testing.T) {
+	wrap := func(reply replyError) error {
+		return fmt.Errorf("%w: %w", node.ErrUnsupported, fmt.Errorf("connecting: %w", reply))
+	}
+
+	assert.True(t, IsTransient(wrap("TRYAGAIN Multiple keys request during rehashing of slot")))
+	assert.True(t, IsDenied(wrap("NOPERM No permissions to access a key")))
+	assert.True(t, IsRefusedLogin(node.ConfigError(wrap("WRONGPASS invalid username-password pair"))))
+	assert.False(t, IsTransient(wrap("OOM command not allowed")))
 }

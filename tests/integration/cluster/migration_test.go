@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -58,6 +59,32 @@ func checkFrozenMigration(t *testing.T, c *testCluster) {
 			assert.Empty(t, plain.states())
 		})
 	}
+}
+
+func TestAFencedCallRetriesUntilAHalfMovedSlotHasArrived(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterConfig{})
+	name := c.nameIn(0, "job")
+
+	openClient(t, redlock.Options{Fencing: true}, c.url()).raiseFence(name)
+	m := c.beginMigration(name, c.masters[0], c.masters[1])
+	m.move(cluster.CounterKey("redlock:fences", cluster.Slot(name)))
+
+	var failures []error
+	trace := &redlock.Trace{Attempt: func(_ context.Context, info redlock.AttemptInfo) {
+		if info.Err != nil {
+			failures = append(failures, info.Err)
+			m.finish()
+		}
+	}}
+	client, err := redlock.Open([]string{c.url()}, &redlock.Options{Fencing: true, NodeTimeout: fixture.Timeout, RetryFor: fixture.Timeout, Trace: trace})
+	require.NoError(t, err)
+	defer client.Close()
+
+	_, err = client.TryAcquire(t.Context(), name, longTTL)
+	require.NoError(t, err)
+	require.Len(t, failures, 1)
+	assert.ErrorContains(t, failures[0], "slot is migrating")
 }
 
 func TestWaiterAndMinHoldSurviveAHalfMovedSlot(t *testing.T) {
