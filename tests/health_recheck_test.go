@@ -130,6 +130,31 @@ func TestACheckOfAFailedNodeTellsALastingRejectionFromANarrowACL(t *testing.T) {
 	}
 }
 
+func TestANodeWithANarrowACLRecoversFromAStallUnderTheRestartGuard(t *testing.T) {
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		network := newNetwork(t, servers, ms, 0)
+		client := network.client(t, guarded())
+		time.Sleep(time.Second)
+
+		stallEnd := time.Now().Add(200 * ms)
+		network.setFault(func(p packet) fate {
+			switch {
+			case p.isLockCommand() && !p.contains(lockName):
+				return fate{reply: "NOPERM No permissions to access a key"}
+			case p.server == 0 && time.Now().Before(stallEnd):
+				return fate{copies: -1}
+			default:
+				return fate{}
+			}
+		})
+
+		mustAcquire(t, client, guard)
+		time.Sleep(25 * time.Second)
+		health := client.Health()[0]
+		assert.Equal(t, redlock.NodeUp, health.State, health.Err)
+	})
+}
+
 func TestAMissingPermissionForARareCommandIsReportedFor15Minutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		denying := &refusing{Node: redlocktest.Nodes(1)[0].Conn(), op: node.OpExtend, err: errors.New("NOPERM")}

@@ -35,7 +35,7 @@ type Recheck struct {
 // recheck's key, so a new denial shows only that the server responds.
 func (r Recheck) Interpret(a node.Answer) node.Answer {
 	if a.Vote == node.VoteError && redisnode.IsDenied(a.Err) && !r.wasDenied {
-		return node.Answer{Vote: node.VoteAbsent}
+		a.Vote, a.Err = node.VoteAbsent, nil // the restart guard still needs the run ID and the uptime
 	}
 	return a
 }
