@@ -120,6 +120,52 @@ func TestAReleaseOnOneNodeOutlastsABriefFaultAfterItsContextHasEnded(t *testing.
 	}
 }
 
+func TestTheRetriesOfAReleaseOnOneNodeEndBeforeTheDeadline(t *testing.T) {
+	for name, fault := range map[string]oneNodeFault{"LOADING": errorReplies(loadingReply, time.Hour), "resets": resets(time.Hour)} {
+		for limit := 100 * ms; limit <= time.Second; limit += 100 * ms {
+			withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				lock := mustAcquire(t, client, time.Minute)
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+
+				n.beginAtOnce(fault)
+				assert.ErrorIs(t, lock.Release(ctx), redlock.ErrNoQuorum, name)
+				assert.NoError(t, ctx.Err(), "%s, within %v", name, limit)
+			})
+		}
+	}
+}
+
+func TestAReleaseOnADeadConnectionKeepsItsRetryAtEveryDeadline(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]oneNodeFault{"both directions": deadConnection, "replies": deadReturnPath} {
+		for _, idle := range []time.Duration{0, 6 * time.Second} {
+			for limit := time.Duration(0); limit <= time.Second; limit += 20 * ms {
+				withNetwork(t, 1, ms, func(t *testing.T, n *network) {
+					lock := mustAcquire(t, n.client(t, nil), time.Minute)
+					time.Sleep(idle)
+					ctx, cancel := context.WithTimeout(t.Context(), limit)
+					defer cancel()
+
+					n.beginAtOnce(fault)
+					assert.NoError(t, lock.Release(ctx), "%s, idle for %v, within %v", name, idle, limit)
+				})
+			}
+		}
+	}
+}
+
+func TestResumeOnOneNodeOutlastsAStallAtAnyCommand(t *testing.T) {
+	forEachCommand(t, stall(2200*ms), func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		lock, err := client.Resume(t.Context(), detach(t, mustAcquire(t, client, time.Minute)), time.Minute)
+		require.NoError(t, err)
+		requireKeyOutlasts(t, n, lock)
+		time.Sleep(3 * time.Second) // lets a stall of the last command end
+	})
+}
+
 // useOtherCalls makes the retried calls that useLock omits. The client needs Fencing.
 func useOtherCalls(t *testing.T, client *redlock.Client) {
 	ctx := t.Context()

@@ -28,7 +28,10 @@ const (
 	oneNodeTimeout  = 1500 * time.Millisecond
 )
 
-const loadingReply = "LOADING data"
+const (
+	loadingReply    = "LOADING data"
+	noReplicasReply = "NOREPLICAS Not enough good replicas to write."
+)
 
 // assertRetriedFor checks that a call whose tries fail at once has used its budget, except for a last
 // pause that did not fit.
@@ -139,6 +142,57 @@ func TestLaterCallsInAnOutageTryOnce(t *testing.T) {
 	})
 }
 
+func TestAReadDoesNotEndAnOutageOfWrites(t *testing.T) {
+	for name, read := range map[string]func(*testing.T, *redlock.Client){
+		"Leader": func(t *testing.T, client *redlock.Client) {
+			_, err := client.Leader(t.Context(), lockName)
+			require.NoError(t, err)
+		},
+		"a refused attempt that finds a holder": func(t *testing.T, client *redlock.Client) {
+			require.ErrorIs(t, client.TryDo(t.Context(), lockName, time.Minute, mustNotRun), redlock.ErrHeld)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, 1, 0, func(t *testing.T, n *network) {
+				client := n.client(t, nil)
+				mustAcquire(t, n.client(t, nil), time.Minute)
+				n.beginAtOnce(applyTo(fate{reply: noReplicasReply}, func(_, p packet, _ time.Duration) bool { return p.contains("\r\nset\r\n") }))
+
+				assertRetriedFor(t, oneNodeRetryFor, failingTry(t, client, "other"))
+				for range 5 {
+					time.Sleep(time.Second)
+					read(t, client)
+					assert.Zero(t, failingTry(t, client, "other"))
+				}
+			})
+		})
+	}
+}
+
+func TestReadsAndWritesShareAnOutageOfBoth(t *testing.T) {
+	withNetwork(t, 3, 0, func(t *testing.T, n *network) {
+		client := n.client(t, nil)
+		read := func(want error) time.Duration {
+			return durationOf(func() {
+				_, err := client.Look(t.Context(), lockName)
+				require.ErrorIs(t, err, want)
+			})
+		}
+
+		n.beginAtOnce(errorReplies(loadingReply, time.Hour))
+		assertRetriedFor(t, retryFor, read(redlock.ErrNoQuorum))
+		time.Sleep(retryFor / 2)
+		assert.Zero(t, failingTry(t, client, lockName))
+		time.Sleep(retryFor - instant)
+		assert.Zero(t, read(redlock.ErrNoQuorum))
+
+		n.setFault(func(packet) fate { return fate{} })
+		read(nil)
+		n.beginAtOnce(errorReplies(loadingReply, time.Hour))
+		assertRetriedFor(t, retryFor, read(redlock.ErrNoQuorum))
+	})
+}
+
 func TestALossEndsTheOutageIfAQuorumReportsIt(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *redlock.Lock) error{
 		"Extend":  func(ctx context.Context, lock *redlock.Lock) error { return lock.Extend(ctx, time.Minute) },
@@ -215,13 +269,18 @@ func TestRetriesUseHalfOfTheTimeUntilTheDeadline(t *testing.T) {
 	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
 		client := n.client(t, nil)
 		lock := mustAcquire(t, client, time.Minute)
+		released, err := client.TryAcquire(t.Context(), "released", time.Minute)
+		require.NoError(t, err)
 		n.beginAtOnce(errorReplies(loadingReply, time.Hour))
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		defer cancel()
+		limited := func() context.Context {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			t.Cleanup(cancel)
+			return ctx
+		}
 
-		var err error
 		for _, call := range []func(){
-			func() { err = lock.Extend(ctx, time.Minute) },
+			func() { err = lock.Extend(limited(), time.Minute) },
+			func() { err = released.Release(limited()) },
 			func() { _, err = client.TryAcquire(t.Context(), "other", time.Minute, redlock.WaitAtMost(limit)) },
 			func() { _, err = client.Resume(t.Context(), detach(t, lock), time.Minute, redlock.WaitAtMost(limit)) },
 		} {
@@ -231,6 +290,19 @@ func TestRetriesUseHalfOfTheTimeUntilTheDeadline(t *testing.T) {
 			time.Sleep(oneNodeRetryFor)
 		}
 	})
+}
+
+func TestACallWithAShortDeadlineGetsARetry(t *testing.T) {
+	for limit := 30 * ms; limit <= 150*ms; limit += 5 * ms {
+		withNetwork(t, 1, ms, func(t *testing.T, n *network) {
+			client := n.client(t, nil)
+			n.beginAtOnce(resetBeforeExecution)
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+
+			assert.NoError(t, client.TryDo(ctx, lockName, time.Minute, nothing), "within %v", limit)
+		})
+	}
 }
 
 func TestCancellingOrClosingEndsTheRetriesAtOnce(t *testing.T) {
@@ -345,7 +417,7 @@ func TestTheRepairOfARecordDoesNotWaitForAFailingMinority(t *testing.T) {
 		}
 		n.setFault(func(p packet) fate {
 			if p.server == 0 && p.contains("\r\nset\r\n") {
-				return fate{reply: "NOREPLICAS Not enough good replicas to write."}
+				return fate{reply: noReplicasReply}
 			}
 			return fate{}
 		})

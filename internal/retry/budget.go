@@ -23,6 +23,7 @@ type Budget struct {
 	scheduler *Scheduler
 	key       string
 	retryFor  time.Duration // there are no retries unless it is positive
+	isRead    bool          // the call writes nothing
 
 	end time.Time // no retry starts after this time; zero until the first call of Limit
 }
@@ -32,6 +33,11 @@ func (s *Scheduler) NewBudget(key string, retryFor time.Duration) Budget {
 	return Budget{scheduler: s, key: key, retryFor: retryFor}
 }
 
+// NewReadBudget is like NewBudget, for a call that writes nothing.
+func (s *Scheduler) NewReadBudget(key string, retryFor time.Duration) Budget {
+	return Budget{scheduler: s, key: key, retryFor: retryFor, isRead: true}
+}
+
 // Limit prevents retries after end. It never extends the budget.
 func (b *Budget) Limit(end time.Time) {
 	if b.end.IsZero() || end.Before(b.end) {
@@ -39,11 +45,34 @@ func (b *Budget) Limit(end time.Time) {
 	}
 }
 
-// Answered records that a quorum has answered a try, which ends any outage.
+// Answered records that a quorum has answered a try, which ends the outage. A read does not end an
+// outage of writes, because a node that refuses writes still answers reads.
 func (b *Budget) Answered() {
-	if s := b.scheduler; s.outages.exist.Load() {
-		s.outages.end(s.nodes.Route(b.key), time.Now())
+	b.endOutage(&b.scheduler.outages)
+	if !b.isRead {
+		b.endOutage(&b.scheduler.writeOutages)
 	}
+}
+
+func (b *Budget) endOutage(o *outages) {
+	if o.exist.Load() {
+		o.end(b.scheduler.nodes.Route(b.key), time.Now())
+	}
+}
+
+// recordFailure records a try that has lasted from began until now, and returns the start of its outage.
+func (b *Budget) recordFailure(began, now time.Time) time.Time {
+	s := b.scheduler
+	route, expiry := s.nodes.Route(b.key), now.Add(b.retryFor)
+
+	since := s.outages.fail(route, began, expiry)
+	if b.isRead {
+		return since
+	}
+	if writesSince := s.writeOutages.fail(route, began, expiry); writesSince.Before(since) {
+		return writesSince
+	}
+	return since
 }
 
 // Failed records a try that has ended without a quorum after took. errs are the errors of the nodes
@@ -54,7 +83,8 @@ func (b *Budget) Failed(ctx context.Context, took time.Duration, errs []error) (
 	}
 
 	s, now := b.scheduler, time.Now()
-	since := s.outages.fail(s.nodes.Route(b.key), now.Add(-took), now.Add(b.retryFor))
+	needsRetry := b.end.IsZero() // the first failure, unless the caller has set a limit and will try again itself
+	since := b.recordFailure(now.Add(-took), now)
 	b.Limit(since.Add(b.retryFor))
 	if deadline, ok := ctx.Deadline(); ok {
 		b.Limit(now.Add(deadline.Sub(now) / 2))
@@ -67,6 +97,9 @@ func (b *Budget) Failed(ctx context.Context, took time.Duration, errs []error) (
 	// The pauses grow in a long outage, because more and more callers are retrying. The time of a slow
 	// try counts toward that growth.
 	pause = randomPause(max(meanPause, now.Sub(since)/8-took))
+	if needsRetry { // even a short budget must have room for one retry, and for its new connection
+		pause = min(pause, max(b.end.Sub(now)/2, time.Millisecond))
+	}
 	return pause, now.Add(pause).Before(b.end)
 }
 
