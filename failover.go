@@ -2,20 +2,29 @@ package redlock
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 )
 
 // In a Sentinel failover, the former master confirms extensions that its successor never receives.
 // The successor's keys would then expire while their locks are still valid.
 
-// maxConfirmations limits the concurrent extensions that follow a failover.
-const maxConfirmations = 256
+const (
+	// maxConfirmations limits the concurrent extensions that follow a failover.
+	maxConfirmations = 256
+
+	// The backoff after failed confirmations doubles between these values. It must stay short, because
+	// the client does not know when the successor's keys expire.
+	minConfirmPause = 100 * time.Millisecond
+	maxConfirmPause = time.Second
+)
 
 // watchMasters makes the client confirm its locks whenever one of nodes gets a new master.
 func (c *Client) watchMasters(nodes []node.Node) {
@@ -27,36 +36,73 @@ func (c *Client) watchMasters(nodes []node.Node) {
 	}
 }
 
-// confirmLocks confirms all held locks, in the order in which they end.
+// confirmLocks runs until each held lock is confirmed or has ended. A new master can refuse writes
+// for longer than Options.RetryFor, so that option does not apply. Shutdown neither interrupts
+// confirmLocks nor waits for it.
 func (c *Client) confirmLocks() {
+	ctx, cancel := context.WithCancel(c.nodes.Activity.Closed)
+	defer cancel()
+	if cancelPrevious := c.cancelConfirmation.Swap(&cancel); cancelPrevious != nil {
+		(*cancelPrevious)() // this call covers the locks that an earlier failover has left unconfirmed
+	}
+
+	pending := c.heldByEnd()
+	for pause := minConfirmPause; ; pause = min(2*pause, maxConfirmPause) {
+		pending = confirmEach(ctx, pending)
+		if len(pending) == 0 || wait.For(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+// heldByEnd returns the held locks in the order in which they end.
+func (c *Client) heldByEnd() []*Lock {
 	locks := c.held()
 	ends := make(map[*Lock]time.Duration, len(locks))
 	for _, l := range locks {
 		ends[l] = l.state().End
 	}
 	slices.SortFunc(locks, func(a, b *Lock) int { return cmp.Compare(ends[a], ends[b]) })
-
-	var group errgroup.Group
-	group.SetLimit(maxConfirmations)
-	for _, l := range locks {
-		group.Go(l.confirm)
-	}
-	_ = group.Wait() // each lock records its own failure
+	return locks
 }
 
-// confirm extends the lock's keys to the end of its current validity, or ends the lock if they are
-// gone. It does not prolong the lock, so it does not affect the keep-alive schedule or its limits.
-func (l *Lock) confirm() error {
+// confirmEach tries once to confirm each lock, and returns the locks that need another try.
+func confirmEach(ctx context.Context, locks []*Lock) (pending []*Lock) {
+	errs := make([]error, len(locks))
+	var group errgroup.Group
+	group.SetLimit(maxConfirmations)
+	for i, l := range locks {
+		group.Go(func() error {
+			errs[i] = l.confirm(ctx)
+			return nil
+		})
+	}
+	_ = group.Wait() // the results are in errs
+
+	for i, l := range locks {
+		if errs[i] != nil && l.Err() == nil {
+			pending = append(pending, l)
+		}
+	}
+	return pending
+}
+
+// confirm extends the lock's keys so that they outlast its current validity, or ends the lock if they
+// are gone. It does not prolong the lock, so it does not affect the keep-alive schedule or its limits.
+func (l *Lock) confirm(ctx context.Context) error {
 	semaphore := l.joinExtenders()
 	defer l.leaveExtenders()
 	semaphore <- struct{}{} // a running extension may still succeed on the former master
 	defer func() { <-semaphore }()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 
 	state := l.state()
 	terms, err := l.opts.terms(state.TTL)
 	if err != nil {
 		return err
 	}
-	terms.Limit = state.End
-	return l.extend(l.key.Context(), terms, true)
+	terms.Cover = state.End
+	return l.tryExtend(ctx, terms, true)
 }

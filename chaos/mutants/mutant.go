@@ -104,7 +104,7 @@ func Catalog() []Mutant {
 		retryMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
 		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
 		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
-		transferMutants, lockSetMutants, jobMutants, clusterMutants, harnessMutants,
+		transferMutants, lockSetMutants, jobMutants, clusterMutants, failoverMutants, harnessMutants,
 	)
 }
 

@@ -13,6 +13,7 @@ type Terms struct {
 
 	RenewTTL time.Duration // for later renewals; equal to TTL unless MaxHold shortened that
 	Limit    time.Duration // the time by which the lock must end, or 0
+	Cover    time.Duration // the end of a validity that the keys must outlast and that must not move, or 0
 }
 
 // A TermsFunc returns the terms for a TTL, or an error if the TTL is too short.
@@ -31,15 +32,25 @@ func DefaultMargin(ttl time.Duration) time.Duration { return min(ttl/10, time.Se
 // by the client's clock.
 func (t Terms) KeyLife() time.Duration { return t.TTL + t.Drift }
 
-// Clamp shortens t so that an extension sent now ends by t.Limit. The margin is unchanged,
+// Clamp shortens t so that an extension sent now ends at t.Cover or by t.Limit. The margin is unchanged,
 // because the holder needs as long to stop. Clamp returns false if too little time is left.
 func (t Terms) Clamp(now time.Duration, terms TermsFunc) (Terms, bool) {
+	if t.Cover != 0 {
+		return t.withValidity(t.Cover - now), now < t.Cover
+	}
 	if t.Limit == 0 || now+t.TTL <= t.Limit {
 		return t, true
 	}
 	short, err := terms(t.Limit - now)
 	t.TTL, t.Drift = short.TTL, short.Drift
 	return t, err == nil
+}
+
+// withValidity returns terms that grant exactly validity, and allow for at least the drift of t.
+func (t Terms) withValidity(validity time.Duration) Terms {
+	t.TTL = (validity + t.Drift + time.Millisecond - 1).Truncate(time.Millisecond)
+	t.Drift = t.TTL - validity
+	return t
 }
 
 // State is the timeline of one lock. It is not safe for concurrent use.

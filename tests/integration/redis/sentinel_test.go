@@ -108,6 +108,29 @@ func TestAFailoverOfASingleGroupAllowsTwoHoldersAndIsNotSeenAsARestart(t *testin
 	require.NoError(t, first.Err(), "the first holder has not noticed")
 }
 
+func TestAnExtensionReachesANewMasterThatFirstRefusesWrites(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	promoted := asMaster(t, g.Replica)
+	promoted.Do("CONFIG", "SET", "min-replicas-to-write", "1")
+	client := fromClients(t, patient(), failoverClient(t, g.Options()))
+	lock := acquire(t, client, "job", failoverTTL)
+	eventually(t, bound, "the replica has the key", func() bool { return holdsLock(promoted, lock) })
+
+	g.StopReplication()
+	require.NoError(t, lock.Extend(t.Context(), 2*failoverTTL))
+	g.Failover()
+	eventually(t, bound, "the new master refuses the extension", func() bool {
+		return strings.Contains(fmt.Sprint(client.Health()[0].Err), "NOREPLICAS")
+	})
+
+	g.Demote() // gives the new master a replica
+	eventually(t, bound, "the key outlasts the lock", func() bool {
+		return promoted.Do("PTTL", "job").(int64) > lock.Remaining().Milliseconds()
+	})
+	assert.NoError(t, lock.Err())
+}
+
 // Every dial asks a Sentinel, so a client never returns to an address that it has learned earlier.
 func TestAServerAtTheOldAddressOfASentinelMasterGetsNoVote(t *testing.T) {
 	t.Parallel()
