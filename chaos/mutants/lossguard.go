@@ -42,4 +42,14 @@ var lossGuardMutants = []Mutant{
 		Edits:  []Edit{{"Loop.Failed", "l.startYielding()", "reached()"}},
 		Trials: byTest("TestAClientWithABrokenLinkDoesNotStarveAHealthyClient"), Killers: []string{killTest},
 	},
+	{
+		Name: "loss-guard-yields-a-strong-quorum", Breaks: "after an abandoned delay, calls fail although all nodes vote",
+		Edits:  []Edit{{"acquisition.guard", "!votes.IsBare()", "!votes.IsBare() && !hit(a.retry.IsYielding())"}},
+		Trials: byTest("TestCallsAfterAnAbandonedDelaySucceedOnceTheNodeIsBack"), Killers: []string{killTest},
+	},
+	{
+		Name: "loss-guard-yields-without-a-cause", Breaks: "after an abandoned delay, a failed node is reported as a split vote",
+		Edits:  []Edit{{"classifier.classify", "report.Bare", "report.Bare && hit(false)"}},
+		Trials: byTest("TestCallsAfterAnAbandonedDelayNameTheMissingNode"), Killers: []string{killTest},
+	},
 }

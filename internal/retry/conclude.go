@@ -52,7 +52,13 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 			stillFailing++
 		}
 	}
-	if stillFailing <= nodes.Spare() && !f.Guarded { // the loss guard's delay lasts until the next failure
+
+	spare := nodes.Spare()
+	if f.Guarded {
+		spare-- // a strong quorum needs one more node
+	}
+	isDelayed := f.Guarded && !f.yielded // the loss guard's delay lasts until the next failure
+	if stillFailing <= spare && !isDelayed {
 		return nil
 	}
 	return &Failure{Class: NoQuorum, Name: f.Name, Replies: replies, Guarded: f.Guarded}
