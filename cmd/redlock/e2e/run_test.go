@@ -298,3 +298,17 @@ func TestCompletion(t *testing.T) {
 	assert.Contains(t, ask("run", "--t"), "--ttl:")
 	assert.Empty(t, ask("run", "lock", ""), "a job is the shell's to complete")
 }
+
+func TestRetryForOutlastsAFailoverDespiteANodeTimeout(t *testing.T) {
+	t.Parallel()
+	masters, failover := start(t)[:1], outages["demoted"]
+	require.NoError(t, failover.begin(masters[0]))
+	c := masters.command(t, "run", "-node-timeout", "20s", "-retry-for", "1h", "lock", "true").start()
+	eventually(t, "the node has rejected a write", func() bool {
+		stats, _ := masters[0].Do("INFO", "errorstats")
+		return strings.Contains(fmt.Sprint(stats), "READONLY") || c.hasEnded()
+	})
+
+	require.NoError(t, failover.end(masters[0]))
+	assert.Zero(t, c.end())
+}

@@ -35,6 +35,21 @@ func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 	}
 }
 
+func TestEveryCommandRejectsAnInvalidRetryFor(t *testing.T) {
+	for value, want := range map[string]string{"-1s": "is negative", "5": "has no unit", "87601h": "is too long"} {
+		t.Setenv("REDLOCK_RETRY_FOR", value)
+		for _, command := range commands {
+			status, _, errs := apptest.Run(command, "name", "true")
+			assert.Equal(t, 64, status, command)
+			assert.Regexp(t, "REDLOCK_RETRY_FOR: .* "+want, errs)
+
+			status, _, errs = apptest.Run(command, "-retry-for", value, "name", "true")
+			assert.Equal(t, 64, status, command)
+			assert.Regexp(t, "-retry-for: .* "+want, errs)
+		}
+	}
+}
+
 var commands = []string{"run", "once", "status", "skip", "forget", "inspect", "unlock", "repair", "doctor", "plan"}
 
 func TestTheManualHasAllCommandsAndFlags(t *testing.T) {

@@ -68,14 +68,15 @@ type Client struct {
 	guarded   bool // the restart guard is on
 }
 
-// Client returns a client for the nodes. The flags override the key prefix, the timeouts and
-// the guards in opts, and supply the default owner.
+// Client returns a client for the nodes. The flags override the key prefix, the timeouts, RetryFor
+// and the guards in opts, and supply the default owner.
 func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 	nodes, err := s.Open(opts.Fencing)
 	if err != nil {
 		return nil, err
 	}
 	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
+	opts.RetryFor = s.retryFor
 	opts.RestartGuard, opts.LossGuard = s.RestartGuard, s.LossGuard
 	opts.Owner = cmp.Or(opts.Owner, s.Owner)
 	client, err := redlock.NewFrom(nodes, &opts)

@@ -32,6 +32,14 @@ func TestACommandLineRepeatsTheConnectionSettings(t *testing.T) {
 			want:  `-nodes 'a:1' -nodes 'b:1' -prefix 'p:' -node-timeout '1s'`,
 		},
 		{
+			env:  map[string]string{"REDLOCK_RETRY_FOR": "2s"},
+			want: `-retry-for '2s'`,
+		},
+		{
+			flags: []string{"-retry-for", "0"},
+			want:  `-retry-for '0'`,
+		},
+		{
 			flags: []string{"-nodes", "a:1", "-nodes", "redis://:secret@b:1"},
 			want:  `-nodes "${NODES:?set it to the value of -nodes}"`,
 		},

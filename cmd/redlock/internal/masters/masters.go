@@ -3,6 +3,8 @@
 package masters
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -11,8 +13,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
@@ -31,6 +35,7 @@ type Settings struct {
 	Stderr io.Writer
 
 	connectTimeout time.Duration // 0 selects the default
+	retryFor       time.Duration // 0 selects the default, and a negative value means no retries
 
 	inline, file, password, ca, cert, key setting
 
@@ -83,7 +88,8 @@ func (s *Settings) Flags() []cli.Flag {
 		s.cert.flag(input.Spec{Name: "cert", Env: "REDLOCK_CERT", Usage: "PEM `file` with a client certificate (at most 1 MiB)"}),
 		s.key.flag(input.Spec{Name: "key", Env: "REDLOCK_KEY", Usage: "PEM `file` with the private key for -cert (at most 1 MiB)"}),
 		input.Verbatim(&s.Prefix, input.CheckPrefix, input.Spec{Name: "prefix", Env: "REDLOCK_PREFIX", Usage: "key `prefix`; must match on every client", Category: Category}),
-		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node; setting it turns off the retries after brief failures", Default: "50ms, or 1.5s with one node", Category: Category}),
+		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node; set -retry-for with it", Default: "50ms, or 1.5s with one node", Category: Category}),
+		input.Var(&s.retryFor, parseRetryFor, input.Spec{Name: "retry-for", Env: "REDLOCK_RETRY_FOR", Usage: "`duration` for which lock operations retry in an outage; 0 turns the retries off", Default: "400ms, or 3s with one node, or 0 if -node-timeout is set", Category: Category}),
 		input.Duration(&s.connectTimeout, input.Spec{Name: "connect-timeout", Env: "REDLOCK_CONNECT_TIMEOUT", Usage: "maximum `duration` of connecting to a node", Default: "5s, or -node-timeout if longer", Category: Category}),
 	}
 	var flags []cli.Flag
@@ -98,10 +104,27 @@ func (s *Settings) Flags() []cli.Flag {
 	)
 }
 
-// Timeout returns the value of -node-timeout, or its default for the number of nodes.
+// parseRetryFor converts a value of -retry-for to a value of [redlock.Options.RetryFor].
+func parseRetryFor(text string) (time.Duration, error) {
+	d, err := duration.Parse(text)
+	switch {
+	case err != nil:
+		return 0, err
+	case d > redlock.MaxTTL:
+		return 0, fmt.Errorf("is too long: use at most %s", duration.Format(redlock.MaxTTL))
+	case d == 0:
+		return -1, nil // in the option, 0 would select the default
+	default:
+		return d, nil
+	}
+}
+
+// Timeout returns the values of -node-timeout and -retry-for, or their defaults for the number of nodes.
 func (s *Settings) Timeout() lease.Timeout {
 	nodes, _ := s.Nodes() // a command that needs nodes reports the error when it opens them
-	return lease.NewTimeout(s.NodeTimeout, len(nodes))
+	t := lease.NewTimeout(s.NodeTimeout, len(nodes))
+	t.RetryFor = cmp.Or(s.retryFor, t.RetryFor)
+	return t
 }
 
 // ConnectTimeout returns the value of -connect-timeout, or its default.

@@ -234,3 +234,23 @@ func TestOnlyASingleNodeWithoutTheFlagGetsMoreTime(t *testing.T) {
 		assert.Equal(t, short, s.Timeout().Node, args)
 	}
 }
+
+func TestRetryForComesFromTheFlagThenTheVariableThenTheDefault(t *testing.T) {
+	for _, c := range []struct {
+		args, variable string
+		want           time.Duration
+	}{
+		{args: "-nodes a:1,b:1", want: 400 * time.Millisecond},
+		{args: "-nodes a:1", want: 3 * time.Second},
+		{args: "-node-timeout 60ms", want: 0},
+		{args: "-node-timeout 60ms -retry-for 1s", want: time.Second},
+		{args: "-node-timeout 60ms", variable: "2s", want: 2 * time.Second},
+		{args: "-retry-for 1s", variable: "0", want: time.Second},
+		{args: "-retry-for 0", variable: "2s", want: 0},
+		{args: "-nodes a:1", variable: "0s", want: 0},
+	} {
+		t.Setenv("REDLOCK_RETRY_FOR", c.variable)
+		s, _ := parse(t, strings.Fields(c.args)...)
+		assert.Equal(t, c.want, max(s.Timeout().RetryFor, 0), "%+v", c)
+	}
+}
