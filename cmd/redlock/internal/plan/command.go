@@ -34,6 +34,8 @@ type settings struct {
 	period    time.Duration
 	down      percent
 	json      bool
+
+	retryFor time.Duration // -retry-for as in redlock.Options; 0 if the plan chooses the value
 }
 
 // Command returns redlock plan.
@@ -71,11 +73,11 @@ Without -rtt, plan measures the write latency of the nodes in -nodes. It
 writes a probe key (the prefix plus "redlock-doctor:...") to each node and
 then deletes it.
 
-Setting a node timeout turns off the retries after brief failures. The Go
-options therefore also set RetryFor, and the command line has -node-timeout
-only if the default of 50ms is too short. If -nodes has only one node, plan
-leaves the node timeout unset, also with -rtt. The default is then 1.5s, with
-retries for 3s.
+The Go options set NodeTimeout and RetryFor. The command line has
+-node-timeout and -retry-for if the default timeout of 50ms is too short.
+Retries last for three node timeouts, and at least 400ms. If -nodes has only
+one node, plan leaves both values unset, also with -rtt. The default is then
+1.5s, with retries for 3s. If you pass -retry-for, the plan uses that value.
 
 TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
 before an extension is due, and nodes are assumed to fail independently. The
@@ -121,6 +123,9 @@ func (s *settings) run(ctx context.Context, c *cli.Command) error {
 		if !c.IsSet("grace") {
 			s.grace = DefaultGrace(s.ttl)
 		}
+	}
+	if c.IsSet("retry-for") {
+		s.retryFor = s.masters.Timeout().RetryFor
 	}
 	if s.rtt == (span{}) {
 		if err := s.measure(ctx); err != nil {

@@ -151,14 +151,26 @@ func TestAPlanNeverTurnsTheRetriesOffSilently(t *testing.T) {
 	for _, c := range []struct{ rtt, options, flag string }{
 		{rtt: "1ms", options: "NodeTimeout: 5*time.Millisecond, RetryFor: 400*time.Millisecond,"},
 		{rtt: "16.6ms", options: "NodeTimeout: 50*time.Millisecond, RetryFor: 400*time.Millisecond,"},
-		{rtt: "17ms", options: "NodeTimeout: 51*time.Millisecond, RetryFor: 400*time.Millisecond,", flag: " -node-timeout 51ms"},
-		{rtt: "400ms", options: "NodeTimeout: 1*time.Second, RetryFor: 3*time.Second,", flag: " -node-timeout 1s"},
+		{rtt: "17ms", options: "NodeTimeout: 51*time.Millisecond, RetryFor: 400*time.Millisecond,", flag: " -node-timeout 51ms -retry-for 400ms"},
+		{rtt: "400ms", options: "NodeTimeout: 1*time.Second, RetryFor: 3*time.Second,", flag: " -node-timeout 1s -retry-for 3s"},
 	} {
 		status, out, errs := apptest.Run("plan", "-nodes", "a:1,b:1,c:1", "-rtt", c.rtt)
 		require.Zero(t, status, errs)
 		assert.Contains(t, out, c.options)
 		assert.Contains(t, out, "-grace 5s"+c.flag+" -restart-guard")
-		assert.Equal(t, c.flag != "", strings.Contains(out, "needs -node-timeout, which turns off the retries"), out)
+	}
+}
+
+func TestAPlanRepeatsAnExplicitRetryFor(t *testing.T) {
+	for _, c := range []struct{ args, options, flags string }{
+		{args: "-rtt 20ms -retry-for 2s", options: " RetryFor: 2*time.Second,", flags: "-node-timeout 60ms -retry-for 2s"},
+		{args: "-rtt 1ms -retry-for 0", options: " RetryFor: -1,", flags: "-retry-for 0s"},
+		{args: "-rtt 1ms -retry-for 9s -nodes a:1", options: "{RetryFor: 9*time.Second,", flags: "-retry-for 9s"},
+	} {
+		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)
+		require.Zero(t, status, errs)
+		assert.Contains(t, out, c.options)
+		assert.Contains(t, out, "-grace 5s "+c.flags+" -restart-guard")
 	}
 }
 

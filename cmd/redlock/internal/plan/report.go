@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -19,13 +20,7 @@ func (p *plan) print(w io.Writer) error {
 	fmt.Fprintf(t, "\nrestart guard %v: after a majority of nodes restarts, no lock is granted for up to %v", p.Guard, p.GuardWait)
 	p.printTimings(t)
 	p.printFleets(t)
-	var timeoutOption, timeoutFlag string
-	if !s.hasOneNode() {
-		timeoutOption = fmt.Sprintf("NodeTimeout: %s, RetryFor: %s, ", inGo(p.NodeTimeout), inGo(millis(retryFor(time.Duration(p.NodeTimeout)))))
-	}
-	if s.needsTimeoutFlag() {
-		timeoutFlag = " -node-timeout " + p.NodeTimeout.String()
-	}
+	timeoutOption, timeoutFlag := p.timeouts()
 	var lossOption, lossFlag string
 	if p.LossGuard > 0 {
 		p.printLossGuard(t)
@@ -46,6 +41,30 @@ err = client.Do(ctx, "NAME", %s, work)
 	return t.Flush()
 }
 
+// timeouts returns the Go options and the flags that set the node timeout and the retries.
+func (p *plan) timeouts() (options, flags string) {
+	s := p.settings
+	retry := s.retryFor
+	if !s.hasOneNode() {
+		retry = cmp.Or(retry, retryFor(time.Duration(p.NodeTimeout)))
+		options = "NodeTimeout: " + inGo(p.NodeTimeout) + ", "
+	}
+	switch {
+	case retry > 0:
+		options += "RetryFor: " + inGo(millis(max(retry, time.Millisecond))) + ", "
+	case retry < 0:
+		options += "RetryFor: -1, "
+	}
+
+	if s.needsTimeoutFlag() {
+		flags = " -node-timeout " + p.NodeTimeout.String()
+	}
+	if s.needsTimeoutFlag() || s.retryFor != 0 {
+		flags += " -retry-for " + duration.Format(max(retry, 0))
+	}
+	return options, flags
+}
+
 func (p *plan) printNodeTimeout(t io.Writer) {
 	tail := rounded(p.settings.rtt.most)
 	if p.settings.hasOneNode() {
@@ -56,9 +75,8 @@ func (p *plan) printNodeTimeout(t io.Writer) {
 	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, tail)
 	if p.settings.needsTimeoutFlag() {
 		fmt.Fprint(t, "; typical values are 5ms to 50ms")
-		fmt.Fprint(t, "\n  redlock run needs -node-timeout, which turns off the retries after brief failures")
 	} else {
-		fmt.Fprintf(t, "\n  redlock run keeps its default of %v, because -node-timeout turns off the retries after brief failures", lease.DefaultNodeTimeout)
+		fmt.Fprintf(t, "\n  redlock run keeps its default of %v", lease.DefaultNodeTimeout)
 	}
 }
 
