@@ -64,10 +64,16 @@ func TestSoakSIGTERMDoesNotWaitLongForAHungQuorum(t *testing.T) {
 
 func TestSoakRetriesDoNotLetTheJobOutliveItsLock(t *testing.T) {
 	soak.Only(t)
+	t.Run("default", func(t *testing.T) { checkJobEndsBeforeItsLock(t) })
+	t.Run("long", func(t *testing.T) { checkJobEndsBeforeItsLock(t, "-retry-for", "1h") })
+}
+
+func checkJobEndsBeforeItsLock(t *testing.T, flags ...string) {
+	t.Helper()
 	masters, written := start(t), filepath.Join(t.TempDir(), "written")
 	require.NoError(t, masters[0].Kill())
 	timing := soak.Begin(t)
-	c := masters.runWithDefaults(t, append([]string{"-ttl", "2s", "lock"}, role(t, "write", written)...)...).start()
+	c := masters.runWithDefaults(t, slices.Concat(flags, []string{"-ttl", "2s", "lock"}, role(t, "write", written))...).start()
 	eventually(t, "the job starts", func() bool { return fileSize(written) > 10 || c.hasEnded() })
 	require.False(timing, c.hasEnded(), "redlock exited before the fault")
 

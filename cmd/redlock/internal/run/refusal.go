@@ -79,6 +79,12 @@ func (v *invocation) checkNesting(ctx context.Context) error {
 	if len(tokens) == 0 {
 		return nil
 	}
+
+	if v.wait > 0 && v.retriesLongerThanDefault() { // the retries of Look would ignore -wait
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, max(v.wait, v.masters.ConnectTimeout()))
+		defer cancel()
+	}
 	result, err := v.client.Look(ctx, v.name)
 	if err != nil {
 		return nil // let the acquisition handle the outage
