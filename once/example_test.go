@@ -15,7 +15,7 @@ import (
 
 func ExampleJob_DoFor() {
 	// A real program calls redlock.Open.
-	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{NodeTimeout: 5 * time.Second})
+	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{NodeTimeout: 5 * time.Second, RetryFor: 15 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func ExampleJob_DoFor() {
 
 func ExampleJob_History() {
 	// A real program calls redlock.Open.
-	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{Owner: "web-1", NodeTimeout: 5 * time.Second})
+	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{Owner: "web-1", NodeTimeout: 5 * time.Second, RetryFor: 15 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -118,7 +118,7 @@ func exampleClient() *redlock.Client {
 		nodes = append(nodes, n)
 	}
 	// The long timeout keeps the output independent of CPU load.
-	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 5 * time.Second})
+	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 5 * time.Second, RetryFor: 15 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}

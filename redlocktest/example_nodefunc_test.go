@@ -74,7 +74,7 @@ func Example_nodeFunc() {
 	for _, name := range []string{"store-1", "store-2", "store-3"} {
 		nodes = append(nodes, node.Func(name, new(store).do))
 	}
-	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 10 * time.Second})
+	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 10 * time.Second, RetryFor: 30 * time.Second})
 	if err != nil {
 		fmt.Println(err)
 		return
