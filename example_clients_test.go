@@ -53,7 +53,7 @@ func ExampleNewFromClients() {
 	}
 
 	ctx := context.Background()
-	client, err := redlock.NewFromClients(clients, &redlock.Options{NodeTimeout: 30 * time.Second})
+	client, err := redlock.NewFromClients(clients, &redlock.Options{NodeTimeout: 30 * time.Second, RetryFor: 90 * time.Second})
 	if err != nil {
 		log.Print(err)
 		return

@@ -67,6 +67,7 @@ func exampleClient(nodes []*redlocktest.Node, opts *redlock.Options) *redlock.Cl
 		opts = new(redlock.Options)
 	}
 	opts.NodeTimeout = 5 * time.Second // the output must not depend on CPU load
+	opts.RetryFor = 15 * time.Second
 	client, err := redlock.NewFrom(conns, opts)
 	if err != nil {
 		log.Fatal(err)
