@@ -70,11 +70,15 @@ func forEachAbandonedDelay(t *testing.T, test func(t *testing.T, a abandonedDela
 func TestCallsAfterAnAbandonedDelaySucceedOnceTheNodeIsBack(t *testing.T) {
 	forEachAbandonedDelay(t, func(t *testing.T, a abandonedDelay) {
 		a.endFault()
-		time.Sleep(time.Second) // the longest backoff of a dial
+		reconnected := time.Now().Add(time.Second) // the longest backoff of a dial
 
-		for range 20 {
-			require.NoError(t, a.doWithin(t.Context(), 300*ms))
-			time.Sleep(time.Second)
+		for range 40 {
+			began := time.Now()
+			err := a.doWithin(t.Context(), 300*ms)
+			if began.After(reconnected) {
+				require.NoError(t, err)
+			}
+			time.Sleep(100 * ms)
 		}
 	})
 }
@@ -85,7 +89,7 @@ func TestCallsAfterAnAbandonedDelayNameTheMissingNode(t *testing.T) {
 			err := a.doWithin(t.Context(), 200*ms)
 			requireClass(t, redlock.ErrNoQuorum, err)
 			require.ErrorContains(t, err, "(2 of 3 nodes said yes, need 3)")
-			time.Sleep(time.Second)
+			time.Sleep(100 * ms)
 		}
 	})
 }
