@@ -33,6 +33,8 @@ func TestAClientWithABrokenLinkDoesNotStarveAHealthyClient(t *testing.T) {
 	}
 }
 
+const longRetryMax = 30 * time.Second
+
 // An abandonedDelay is a client whose caller has just given up, while one of three nodes has failed.
 type abandonedDelay struct {
 	client   *redlock.Client
@@ -53,7 +55,7 @@ func forEachAbandonedDelay(t *testing.T, test func(t *testing.T, a abandonedDela
 			t.Run(fmt.Sprintf("node %d is %s", failed, name), func(t *testing.T) {
 				withNetwork(t, 3, ms, func(t *testing.T, n *network) {
 					a := abandonedDelay{
-						client:   n.client(t, &redlock.Options{LossGuard: guard, RetryMax: 30 * time.Second}),
+						client:   n.client(t, &redlock.Options{LossGuard: guard, RetryMax: longRetryMax}),
 						endFault: func() { fault.end(n.servers[failed]) },
 					}
 					fault.begin(n.servers[failed])
@@ -96,8 +98,25 @@ func TestCallsAfterAnAbandonedDelayNameTheMissingNode(t *testing.T) {
 
 func TestAPatientCallerAfterAnAbandonedDelayGetsTheLockWithABareQuorum(t *testing.T) {
 	forEachAbandonedDelay(t, func(t *testing.T, a abandonedDelay) {
-		assert.NoError(t, a.doWithin(t.Context(), 2*time.Minute))
+		assert.NoError(t, a.doWithin(t.Context(), longRetryMax/2+guardWindow+time.Second))
 	})
+}
+
+func TestALeftoverKeyDelaysTheCallsAfterAnAbandonedDelayLikeTheFirstCall(t *testing.T) {
+	for occupied := range 3 {
+		withFixture(t, 3, lossGuarded(), func(t *testing.T, c *fixture) {
+			occupy("leftover", guard, c.nodes[occupied])
+			do := func() (commands int) {
+				before := c.commands()
+				err := c.client.Do(t.Context(), lockName, guard, mustNotRun, redlock.WaitAtMost(400*ms))
+				assert.ErrorContains(t, err, "to end the loss guard's delay")
+				return c.commands() - before
+			}
+
+			first := do()
+			assert.Less(t, do(), 2*first)
+		})
+	}
 }
 
 func TestACallerInLineDoesNotReportANodeThatHasReturnedAfterAnAbandonedDelay(t *testing.T) {

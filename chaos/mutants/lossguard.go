@@ -44,7 +44,7 @@ var lossGuardMutants = []Mutant{
 	},
 	{
 		Name: "loss-guard-yields-a-strong-quorum", Breaks: "after an abandoned delay, calls fail although all nodes vote",
-		Edits:  []Edit{{"acquisition.guard", "!votes.IsBare()", "!votes.IsBare() && !hit(a.retry.IsYielding())"}},
+		Edits:  []Edit{{"acquisition.guard", "if !votes.IsBare() {", "if !votes.IsBare() { votes.Won = votes.Won && !hit(a.retry.IsYielding());"}},
 		Trials: byTest("TestCallsAfterAnAbandonedDelaySucceedOnceTheNodeIsBack"), Killers: []string{killTest},
 	},
 	{

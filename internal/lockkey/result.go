@@ -3,6 +3,7 @@ package lockkey
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
@@ -23,6 +24,13 @@ type Result struct {
 
 // IsBare reports whether the attempt has won, but needs a [Delay].
 func (r Result) IsBare() bool { return r.bare != nil }
+
+// MissesNodes reports whether any node has neither accepted nor refused the key of a bare attempt.
+func (r Result) MissesNodes() bool {
+	return slices.ContainsFunc(r.bare.replies(), func(reply nodeset.Reply) bool {
+		return reply.Vote != node.VoteYes && !reply.Vote.Denies()
+	})
+}
 
 // awaitVotes waits for the decision of r, or until ctx or stop ends.
 func awaitVotes(ctx, stop context.Context, r *round) Result {
