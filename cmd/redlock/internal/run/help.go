@@ -29,9 +29,10 @@ meanwhile, so allow for it in your scheduler's time limit. If the delay
 fails, the status is 69. -loss-guard needs more than one node.
 
 If timeouts, broken connections or errors such as LOADING leave no quorum,
-redlock retries for -retry-for, even without -wait. If you set -node-timeout,
-set -retry-for too, because its default is then 0. Retries never delay
-stopping the job.
+redlock tries again until -retry-for has passed. If you set -node-timeout, set
+-retry-for too, because its default is then 0. With -wait, the acquisition
+lasts as long as -wait allows instead, and also outlasts refused connections.
+Retries never delay stopping the job.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
@@ -40,10 +41,10 @@ If refused logins leave no quorum at startup, the status is 77, even with
 survives if you correct -password-file or -nodes-file before redlock has to
 stop it.
 
-If an outage prevents the release, redlock retries for -retry-for or until
-the lock expires, and then for -connect-timeout. After a termination signal,
-it retries for only 1s to 3s. If the retries fail, it logs a warning, and the
-lock expires. The exit status is the same either way.
+If an outage prevents the release, redlock tries again until -retry-for has
+passed or the lock has expired, and then for another -connect-timeout. After
+a termination signal, it retries for only 1s to 3s. If the retries fail, it
+logs a warning, and the lock expires. The exit status is the same either way.
 
 Locks are not reentrant: a nested redlock for the same lock exits at once
 with 75, or with 64 if it has -wait. This check needs the token variables
@@ -259,9 +260,10 @@ LIMITS:
    During an outage, once retries writing the record for the lock's remaining
    validity, or for -connect-timeout if that is longer, and then exits with
    73. The holder retries reading the record until -wait ends, or for
-   -connect-timeout if that is longer. A longer -retry-for extends both
-   limits, but not after a termination signal. After status 73, a quorum of
-   paused nodes can still store a -keep record late, which delays its expiry.
+   -connect-timeout if that is longer. Unless a termination signal arrives,
+   each write and read also gets all of -retry-for. After status 73, a quorum
+   of paused nodes can still store a -keep record late, which delays its
+   expiry.
 
    -restart-guard and -loss-guard protect the lock, but not the records. once
    restores the missing copies of a record that it reads; see also redlock

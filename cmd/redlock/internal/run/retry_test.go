@@ -32,6 +32,7 @@ type stall struct {
 	length time.Duration       // 0 means that the nodes never resume
 	signal time.Duration       // the time from the start of the stall to a termination signal, or 0
 	job    func(*keeper) error // if set, the stall begins with this job instead of before the acquisition
+	cause  error               // if set, the invocation's error must wrap it
 }
 
 // run runs a command line in fake time, with the client that its flags describe. It returns the exit
@@ -62,6 +63,9 @@ func (s stall) run(t *testing.T, line string) (status exit.Code, took time.Durat
 			took = time.Since(began)
 			return err
 		})
+		if s.cause != nil {
+			assert.ErrorIs(t, err, s.cause, line)
+		}
 		status = exit.CodeOf(err)
 		time.Sleep(time.Minute) // lets the client's goroutines exit
 	})
@@ -152,7 +156,7 @@ func TestASignalEndsLongRetries(t *testing.T) {
 func TestASignalLimitsTheWriteOfARecordToTheValidityOfTheLock(t *testing.T) {
 	for _, nodes := range []string{oneNode, threeNodes} {
 		line := "once -period day -ttl 30s -retry-for 1h" + nodes
-		status, took := stall{signal: time.Second, job: succeedAtOnce}.run(t, line)
+		status, took := stall{signal: time.Second, job: succeedAtOnce, cause: redlock.ErrNoQuorum}.run(t, line)
 		assert.Equal(t, exit.NotRecorded, status, nodes)
 		assert.InDelta(t, 30, took.Seconds(), 1, nodes)
 
