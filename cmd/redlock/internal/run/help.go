@@ -29,10 +29,10 @@ meanwhile, so allow for it in your scheduler's time limit. If the delay
 fails, the status is 69. -loss-guard needs more than one node.
 
 If timeouts, broken connections or errors such as LOADING leave no quorum,
-redlock tries again until -retry-for has passed. If you set -node-timeout, set
--retry-for too, because its default is then 0. With -wait, the acquisition
-lasts as long as -wait allows instead, and also outlasts refused connections.
-Retries never delay stopping the job.
+redlock tries again until -retry-for has passed. If you set -node-timeout,
+set -retry-for too, because its default is then 0. With -wait, the
+acquisition lasts as long as -wait allows instead, and also outlasts refused
+connections. Retries never delay stopping the job.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
