@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 var classes = []error{
@@ -81,11 +83,15 @@ func (r *run) checkLockOrError(lock *redlock.Lock, err error) {
 	}
 }
 
-// want returns the allowed results of an operation whose commands suffer the effect e.
-func (r *run) want(e effect) []error {
+// want returns the allowed results of an operation whose commands suffer the effect e, and which has
+// returned err.
+func (r *run) want(e effect, err error) []error {
 	switch {
 	case !r.breaksQuorum(e):
 		return []error{nil}
+	case r.fault.Kind == proxy.Refuse && refusals(err) > r.spare():
+		// The call may dial before even a brief fault is removed, and refused connections are not retried.
+		return []error{redlock.ErrNoQuorum}
 	case r.retryBudget() > 0 && (r.variant.first || r.variant.mid): // a retry outlasts the fault
 		return []error{nil}
 	case r.variant.mid && r.fault.reversible():
@@ -93,6 +99,21 @@ func (r *run) want(e effect) []error {
 	default:
 		return []error{redlock.ErrNoQuorum}
 	}
+}
+
+// refusals returns how many nodes in err have refused the connection.
+func refusals(err error) (count int) {
+	var failure *redlock.QuorumError
+	if !errors.As(err, &failure) {
+		return 0
+	}
+
+	for _, n := range failure.Nodes {
+		if errors.Is(n.Err, syscall.ECONNREFUSED) {
+			count++
+		}
+	}
+	return count
 }
 
 // limit returns the time limit for an operation whose commands suffer the effect e.
