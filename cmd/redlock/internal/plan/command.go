@@ -74,10 +74,11 @@ writes a probe key (the prefix plus "redlock-doctor:...") to each node and
 then deletes it.
 
 The Go options set NodeTimeout and RetryFor. The command line has
--node-timeout and -retry-for if the default timeout of 50ms is too short.
-Retries last for three node timeouts, and at least 400ms. If -nodes has only
-one node, plan leaves both values unset, also with -rtt. The default is then
-1.5s, with retries for 3s. If you pass -retry-for, the plan uses that value.
+-node-timeout and -retry-for if the default timeout of 50ms is too short, or
+if you have set a node timeout, which the plan replaces. Retries last for
+three node timeouts, and at least 400ms. If -nodes has only one node, plan
+leaves both values unset, also with -rtt. The default is then 1.5s, with
+retries for 3s. If you pass -retry-for, the plan uses that value.
 
 TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
 before an extension is due, and nodes are assumed to fail independently. The

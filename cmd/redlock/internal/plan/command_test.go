@@ -161,6 +161,19 @@ func TestAPlanNeverTurnsTheRetriesOffSilently(t *testing.T) {
 	}
 }
 
+func TestThePlannedCommandKeepsItsRetriesDespiteTheVariableForTheNodeTimeout(t *testing.T) {
+	t.Setenv("REDLOCK_NODE_TIMEOUT", "200ms")
+	for args, flags := range map[string]string{
+		"-rtt 1ms":            " -node-timeout 50ms -retry-for 400ms",
+		"-rtt 20ms":           " -node-timeout 60ms -retry-for 400ms",
+		"-rtt 1ms -nodes a:1": "", // the plan says to leave the timeout unset
+	} {
+		status, out, errs := apptest.Run(strings.Fields("plan " + args)...)
+		require.Zero(t, status, errs)
+		assert.Contains(t, out, "-grace 5s"+flags+" -restart-guard")
+	}
+}
+
 func TestAPlanRepeatsAnExplicitRetryFor(t *testing.T) {
 	for _, c := range []struct{ args, options, flags string }{
 		{args: "-rtt 20ms -retry-for 2s", options: " RetryFor: 2*time.Second,", flags: "-node-timeout 60ms -retry-for 2s"},

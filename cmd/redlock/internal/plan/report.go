@@ -56,10 +56,13 @@ func (p *plan) timeouts() (options, flags string) {
 		options += "RetryFor: -1, "
 	}
 
-	if s.needsTimeoutFlag() {
-		flags = " -node-timeout " + p.NodeTimeout.String()
+	// Without the flags, the command would inherit REDLOCK_NODE_TIMEOUT, and have no retries.
+	replacesTimeout := s.masters.NodeTimeout != 0 && !s.hasOneNode()
+	if s.needsTimeoutFlag() || replacesTimeout {
+		_, run := s.users()
+		flags = " -node-timeout " + millis(run.NodeTimeout).String()
 	}
-	if s.needsTimeoutFlag() || s.retryFor != 0 {
+	if flags != "" || s.retryFor != 0 {
 		flags += " -retry-for " + duration.Format(max(retry, 0))
 	}
 	return options, flags
