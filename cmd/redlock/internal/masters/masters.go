@@ -4,10 +4,12 @@ package masters
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -108,6 +110,8 @@ func (s *Settings) Flags() []cli.Flag {
 func parseRetryFor(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	switch {
+	case strings.HasPrefix(text, "-"): // the option uses a negative value for no retries
+		return 0, errors.New("is negative: use 0 to turn the retries off")
 	case err != nil:
 		return 0, err
 	case d > redlock.MaxTTL:
