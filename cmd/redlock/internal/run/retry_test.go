@@ -4,7 +4,6 @@ package run
 
 import (
 	"context"
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,13 +32,15 @@ type stall struct {
 	signal time.Duration       // the time from the start of the stall to a termination signal, or 0
 	job    func(*keeper) error // if set, the stall begins with this job instead of before the acquisition
 	cause  error               // if set, the invocation's error must wrap it
+	logs   string              // if set, a regular expression that the log must match
 }
 
 // run runs a command line in fake time, with the client that its flags describe. It returns the exit
 // status, and the time from the start of the stall until the client can be closed.
 func (s stall) run(t *testing.T, line string) (status exit.Code, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
-		err := runOnce(t.Context(), strings.Fields(line+" settle job"), io.Discard, func(ctx context.Context, v *invocation) error {
+		var log strings.Builder
+		err := runOnce(t.Context(), strings.Fields(line+" settle job"), &log, func(ctx context.Context, v *invocation) error {
 			nodes := connectEmbedded(t, v)
 			defer v.client.Close()
 
@@ -68,6 +69,9 @@ func (s stall) run(t *testing.T, line string) (status exit.Code, took time.Durat
 		}
 		status = exit.CodeOf(err)
 		time.Sleep(time.Minute) // lets the client's goroutines exit
+		if s.logs != "" {
+			assert.Regexp(t, s.logs, log.String(), line)
+		}
 	})
 	return status, took
 }
@@ -156,7 +160,8 @@ func TestASignalEndsLongRetries(t *testing.T) {
 func TestASignalLimitsTheWriteOfARecordToTheValidityOfTheLock(t *testing.T) {
 	for _, nodes := range []string{oneNode, threeNodes} {
 		line := "once -period day -ttl 30s -retry-for 1h" + nodes
-		status, took := stall{signal: time.Second, job: succeedAtOnce, cause: redlock.ErrNoQuorum}.run(t, line)
+		signalled := stall{signal: time.Second, job: succeedAtOnce, cause: redlock.ErrNoQuorum, logs: "giving up on a node .* node=.* err="}
+		status, took := signalled.run(t, line)
 		assert.Equal(t, exit.NotRecorded, status, nodes)
 		assert.InDelta(t, 30, took.Seconds(), 1, nodes)
 
