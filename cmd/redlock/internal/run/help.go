@@ -261,9 +261,9 @@ LIMITS:
    validity, or for -connect-timeout if that is longer, and then exits with
    73. The holder retries reading the record until -wait ends, or for
    -connect-timeout if that is longer. Unless a termination signal arrives,
-   each write and read also gets all of -retry-for. After status 73, a quorum
-   of paused nodes can still store a -keep record late, which delays its
-   expiry.
+   each write and read also gets all of -retry-for. A paused node stores a
+   -keep record late, even after status 73. If a quorum was paused, the
+   record expires later by the length of the pause.
 
    -restart-guard and -loss-guard protect the lock, but not the records. once
    restores the missing copies of a record that it reads; see also redlock
