@@ -36,7 +36,12 @@ func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 }
 
 func TestEveryCommandRejectsAnInvalidRetryFor(t *testing.T) {
-	for value, want := range map[string]string{"-1": "is negative: use 0", "5": "has no unit", "87601h": "is too long"} {
+	for value, want := range map[string]string{
+		"-1":     "is negative: use 0",
+		"-1s":    "is negative: use 0",
+		"5":      "has no unit",
+		"87601h": "is too long",
+	} {
 		t.Setenv("REDLOCK_RETRY_FOR", value)
 		for _, command := range commands {
 			status, _, errs := apptest.Run(command, "name", "true")

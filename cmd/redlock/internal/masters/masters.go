@@ -110,7 +110,7 @@ func (s *Settings) Flags() []cli.Flag {
 func parseRetryFor(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	switch {
-	case strings.HasPrefix(text, "-"): // the option uses a negative value for no retries
+	case strings.HasPrefix(text, "-"): // a user may copy RetryFor: -1 from a Go program
 		return 0, errors.New("is negative: use 0 to turn the retries off")
 	case err != nil:
 		return 0, err
