@@ -106,10 +106,11 @@ func (d *deployment) retry(status int) *call {
 	return d.command("true").start()
 }
 
-func (d *deployment) hasWaiter() bool {
-	return slices.ContainsFunc(d.masters, func(s *process.Server) bool {
+// hasWaiter reports whether a client is in a node's queue for the lock "settle".
+func (f fleet) hasWaiter(t *testing.T) bool {
+	return slices.ContainsFunc(f, func(s *process.Server) bool {
 		waiters, err := s.Do("ZCARD", "settle (waiting)")
-		return assert.NoError(d.t, err) && waiters != int64(0)
+		return assert.NoError(t, err) && waiters != int64(0)
 	})
 }
 
@@ -128,7 +129,7 @@ func TestDeploymentsRetryAfterACrash(t *testing.T) {
 		require.GreaterOrEqual(t, d.masters.holds(t, "settle"), 2)
 
 		retry := d.retry(c.end())
-		eventually(t, "the retry finds the dead holder's lock", func() bool { return d.hasWaiter() || retry.hasEnded() })
+		eventually(t, "the retry finds the dead holder's lock", func() bool { return d.masters.hasWaiter(t) || retry.hasEnded() })
 		for _, s := range d.masters { // expire the lock now, instead of waiting for its TTL
 			_, err := s.Do("EVAL", expireIfOwner, "1", "settle", ":"+strconv.Itoa(c.Pid())+" ")
 			require.NoError(t, err)

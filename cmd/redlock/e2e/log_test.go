@@ -1,6 +1,8 @@
 package e2e_test
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,4 +53,60 @@ func TestOnlyABackfillWarnsThatItsPeriodIsSkipped(t *testing.T) {
 
 	assert.Empty(t, logOf("once", "settle", "false"))
 	assert.Regexp(t, "does not run.*bad run.*unlock 'settle#done:"+today, logOf("once", "-for", today, "settle", "false"))
+}
+
+func TestAWaitingCommandNamesTheNodesThatLeaveNoQuorum(t *testing.T) {
+	for _, line := range []string{"run", "once -period day -skew 0"} {
+		masters := start(t)
+		failing := masters[1:]
+		for _, s := range failing {
+			require.NoError(t, s.Kill())
+		}
+		c := masters.command(t, strings.Fields(line+" -wait 1h settle true")...).start()
+		c.awaitOutageOf(failing)
+
+		require.NoError(t, failing[0].Restart(false))
+		assert.Zero(t, c.end())
+		assert.Equal(t, 1, strings.Count(c.errors(), "no quorum"), line)
+	}
+}
+
+func TestAWaitingSkipNamesTheNodesThatLeaveNoQuorum(t *testing.T) {
+	masters := start(t)
+	masters.command(t, "run", "settle", "sh", "-c", "echo runs; exec sleep 600").start().awaitJob(t)
+	skip := masters.command(t, strings.Fields("skip -period day -for tomorrow -reason audit -wait 1h settle")...).start()
+	eventually(t, "skip waits for the lock", func() bool { return masters.hasWaiter(t) })
+
+	for _, s := range masters {
+		require.NoError(t, s.Kill())
+	}
+	skip.awaitOutageOf(masters)
+}
+
+func TestARefusedLoginIsNotLoggedAsAnOutageToWaitFor(t *testing.T) {
+	masters := start(t)
+	for _, s := range masters {
+		_, err := s.Do("CONFIG", "SET", "requirepass", "secret")
+		require.NoError(t, err)
+	}
+	for _, line := range []string{"run", "once -period day -skew 0"} {
+		c := masters.command(t, strings.Fields(line+" -wait 1h settle true")...)
+		assert.Equal(t, 77, c.run())
+		assert.NotContains(t, c.errors(), "waiting for the nodes")
+	}
+}
+
+// awaitOutageOf waits for the warning about an outage, and checks that it names the failing nodes.
+func (c *call) awaitOutageOf(failing fleet) {
+	c.t.Helper()
+	warning := regexp.MustCompile(`WARN.*no quorum; waiting for the nodes.*\n`)
+	eventually(c.t, "the outage is logged", func() bool { return warning.MatchString(c.errors()) })
+
+	named := 0
+	for _, s := range failing {
+		if strings.Contains(warning.FindString(c.errors()), s.Addr()) {
+			named++
+		}
+	}
+	assert.GreaterOrEqual(c.t, named, 2, "a round ends when two of three nodes have failed")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/outage"
 	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/nodelist"
@@ -95,10 +96,15 @@ func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 	return c, nil
 }
 
+// OutageLog returns the log for a command that may wait for the named lock.
+func (s *Settings) OutageLog(name string) *outage.Log {
+	return outage.NewLog(s.logger().With("lock", name), s.Timeout().RetryFor)
+}
+
 const unusable = "cannot use a node, so the lock has less redundancy"
 
 // warnAboutUnusable logs the nodes that fail to connect. It logs nothing without a quorum,
-// because the command then fails with an error that lists them.
+// because the command's error or its outage.Log then lists them.
 func (s *Settings) warnAboutUnusable(nodes []node.Node, needed int) {
 	type result struct {
 		node string

@@ -27,6 +27,7 @@ func (s *settings) newInvocation(c *cli.Command) (*invocation, error) {
 		return v, err
 	}
 	v.outcome.Period = s.periodID()
+	v.outages = s.masters.OutageLog(s.name)
 	return v, nil
 }
 

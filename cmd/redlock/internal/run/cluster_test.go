@@ -99,7 +99,7 @@ func (c *cluster) once(flags string, f fate) (r result) {
 	args := strings.Fields("once -ttl 5m " + flags + " settle job")
 	err := runOnce(context.Background(), args, &log, func(ctx context.Context, v *invocation) error {
 		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{
-			RestartGuard: v.masters.RestartGuard, LossGuard: v.masters.LossGuard,
+			RestartGuard: v.masters.RestartGuard, LossGuard: v.masters.LossGuard, Trace: v.outages.Trace(),
 		})
 		defer v.client.Close()
 		return v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v.client, v.periodID(), f) })

@@ -34,6 +34,11 @@ set -retry-for too, because its default is then 0. With -wait, the
 acquisition lasts as long as -wait allows instead, and also outlasts refused
 connections. Retries never delay stopping the job.
 
+While redlock waits without a quorum, it logs one warning that names the
+failed nodes, and another when a quorum answers again. A run that waits for a
+holder polls only one node, so it may notice an outage of the other nodes only
+when that holder gives up the lock.
+
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
 If refused logins leave no quorum at startup, the status is 77, even with

@@ -241,7 +241,10 @@ func TestOnlyADelayThatLeadsToTheRunCountsTowardKeep(t *testing.T) {
 func TestAHostThatLosesTheLockBeforeItsJobWaitsAgain(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		outageAfterVote(10 * time.Minute)(c)
-		assert.Equal(t, result{ran: true}, c.at(january(1, "00:01:00"), "-period day -wait 2h", fate{}))
+		r := c.at(january(1, "00:01:00"), "-period day -wait 2h", fate{})
+		assert.Zero(t, r.status)
+		assert.True(t, r.ran)
+		assert.Regexp(t, "^.*"+outageBegins+".*LOADING.*\n.*"+outageEnds+".*\n$", r.said)
 	})
 }
 
