@@ -132,24 +132,6 @@ groups:
           description: Another client may have run the protected work concurrently.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocklocklost
 
-      - alert: RedlockCallersWait
-        # With the lock label, this rule is evaluated per lock. Without the label, acquiring any lock
-        # on the same instance suppresses the alert. A standby in Lead waits by design, so give
-        # elections the lock label "election", as the runbook shows.
-        expr: |
-          redlock_waiting{lock!="election"} > 0
-          unless on (job, instance, lock)
-          sum by (job, instance, lock) (increase(redlock_acquisitions_total{result="ok"}[2m])) > 0
-          unless on (job, instance)
-          ALERTS{alertname="RedlockOutage"}
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $value }} callers on {{ $labels.instance }} are blocked waiting for a lock"
-          description: Another client has held or repeatedly reacquired the lock for ten minutes.
-          runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockcallerswait
-
       - alert: RedlockStaleWrite
         expr: sum by (job, instance, store) (increase(redlock_stale_writes_total[10m])) > 0
         labels:

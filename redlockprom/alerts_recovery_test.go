@@ -94,7 +94,7 @@ func TestAQuietProcessAlertsOnlyIfAFaultLasts(t *testing.T) {
 
 				var b strings.Builder
 				expect(&b, `group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))`, hour/2, fault.alert)
-				checkRules(t, series, b.String())
+				checkRules(t, rules, series, b.String())
 			})
 		}
 	}
@@ -106,8 +106,7 @@ func recordProcess(t *testing.T, process quietProcess, fault nodeFault, rules st
 	nodes := redlocktest.Nodes(3)
 	failing := failingNode{Node: nodes[0].Conn(), fault: fault, from: time.Now().Add(start)}
 	reg := prometheus.NewRegistry()
-	// RedlockCallersWait recognizes a standby only by the label "election"; see the runbook.
-	metrics := redlockprom.New(reg, &redlockprom.Options{Lock: func(name string) string { return name }})
+	metrics := redlockprom.New(reg, nil)
 	client, err := redlock.NewFrom([]node.Node{failing, nodes[1].Conn(), nodes[2].Conn()}, &redlock.Options{Trace: metrics.Trace()})
 	require.NoError(t, err)
 	defer client.Close()

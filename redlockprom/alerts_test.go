@@ -94,19 +94,6 @@ var failures = []struct {
 			assert.NoError(f.t, err)
 		},
 	},
-	{
-		name: "a greedy client", alert: "RedlockCallersWait", within: 13 * time.Minute,
-		begin: func(f *fleet) {
-			ctx, cancel := context.WithTimeout(context.Background(), repaired-began)
-			f.t.Cleanup(cancel)
-			go func() {
-				_ = f.clients[0].Do(ctx, "shared", 30*time.Second, func(ctx context.Context, _ *redlock.Lock) error {
-					<-ctx.Done()
-					return nil
-				})
-			}()
-		},
-	},
 }
 
 func (f *fleet) each(count int, do func(*redlocktest.Node)) {
@@ -138,12 +125,12 @@ func readRules(t *testing.T) string {
 	return string(text)
 }
 
-// checkRules runs promtool on the series, with the tests that expect has written.
-func checkRules(t *testing.T, series []string, tests string) {
-	rules, err := filepath.Abs(alertsFile)
-	require.NoError(t, err)
-	file := filepath.Join(t.TempDir(), "test.yaml")
-	text := fmt.Sprintf("rule_files: [%q]\nevaluation_interval: 30s\ntests:\n- interval: 30s\n  input_series:\n%s  promql_expr_test:\n%s", rules, strings.Join(series, ""), tests)
+// checkRules runs promtool on the rules and the series, with the tests that expect has written.
+func checkRules(t *testing.T, rules string, series []string, tests string) {
+	directory := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(directory, "rules.yaml"), []byte(rules), 0o644))
+	file := filepath.Join(directory, "test.yaml")
+	text := fmt.Sprintf("rule_files: [rules.yaml]\nevaluation_interval: 30s\ntests:\n- interval: 30s\n  input_series:\n%s  promql_expr_test:\n%s", strings.Join(series, ""), tests)
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 
 	out, err := exec.Command("promtool", "test", "rules", file).CombinedOutput()
@@ -158,14 +145,13 @@ func TestEachFaultFiresOnlyItsOwnAlert(t *testing.T) {
 			var series []string
 			synctest.Test(t, func(t *testing.T) { series = simulate(t, i, rules) })
 			var b strings.Builder
-			firing := `group by (alertname) (ALERTS{alertstate="firing"})`
 			expect(&b, firing, began-scrapes, "")
 			if failure.alert != "" {
 				expect(&b, firing, began+failure.within, failure.alert)
 			}
 			expect(&b, firing, hour, "")
 			expect(&b, `group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))`, hour, failure.alert)
-			checkRules(t, series, b.String())
+			checkRules(t, rules, series, b.String())
 		})
 	}
 }
@@ -256,7 +242,7 @@ func TestEachAlertHasItsPlaceInTheRunbook(t *testing.T) {
 	require.NoError(t, err)
 	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllSubmatch(rules, -1)
 	links := regexp.MustCompile(`runbook_url: \S+/docs/runbook.md#(\w+)\n`).FindAllSubmatch(rules, -1)
-	require.Len(t, alerts, 9)
+	require.Len(t, alerts, 8)
 	require.Len(t, links, len(alerts))
 	for i, alert := range alerts {
 		assert.Equal(t, strings.ToLower(string(alert[1])), string(links[i][1]))
