@@ -51,8 +51,8 @@ func schedulers(t *testing.T) map[string]scheduler {
 			func(int) bool { return true }, // the entry is hourly
 		},
 		"systemd": {
-			strings.Fields(setting(t, "settle.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
-			strings.Fields(setting(t, "status.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
+			strings.Fields(setting(t, "settle.service", `ExecStart=redlock (.*)`)),
+			strings.Fields(setting(t, "status.service", `ExecStart=redlock (.*)`)),
 			func(int) bool { return timerIsHourly },
 		},
 		"kubernetes": {
@@ -199,7 +199,7 @@ func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
 		args          []string
 	}{
 		{"crontab", `REDLOCK_RESTART_GUARD=(.*)`, all["cron"].args},
-		{"settle.service", `Environment=REDLOCK_RESTART_GUARD=(.*)`, all["systemd"].args},
+		{"settle.service", `Environment=.*REDLOCK_RESTART_GUARD=(\S*)`, all["systemd"].args},
 		{"cronjob.yaml", `- name: REDLOCK_RESTART_GUARD.*\n *value: (.*)`, all["kubernetes"].args},
 		{"Dockerfile", `ENV REDLOCK_RESTART_GUARD=(.*)`, regexp.MustCompile(`[^", ]+`).FindAllString(setting(t, "Dockerfile", `CMD \[(.*)\]`), -1)},
 	} {
@@ -217,11 +217,24 @@ func TestUnitsOfSystemd(t *testing.T) {
 	folder := t.TempDir()
 	args := []string{"verify", "--man=no"}
 	for _, name := range []string{"settle.service", "settle.timer", "status.service", "status.timer"} {
-		unit := strings.Replace(read(t, deploy+name), "/usr/local/bin/redlock", "/bin/true", 1) // systemd-analyze needs an existing program
+		unit := strings.Replace(read(t, deploy+name), "ExecStart=redlock", "ExecStart=true", 1) // systemd-analyze needs an existing program
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(unit), 0o600))
 		args = append(args, filepath.Join(folder, name))
 	}
 	said, err := exec.Command(analyze, args...).CombinedOutput()
 	require.NoError(t, err, string(said))
 	assert.NotContains(t, string(said), folder)
+}
+
+// The runbook's commands must see the same nodes and keys as the units, and with the same permissions.
+func TestTheUnitsHaveTheUserOfTheManualAndTheVariablesOfTheCrontab(t *testing.T) {
+	variables := slices.DeleteFunc(recipe.ParseCrontab(t, read(t, deploy+"crontab")).Env, func(v string) bool {
+		return strings.HasPrefix(v, "PATH=")
+	})
+	createUser := recipe.Lines(recipe.Code(t, oncePage, "From systemd"))[0]
+
+	for _, unit := range []string{"settle.service", "status.service"} {
+		assert.Equal(t, variables, strings.Fields(setting(t, unit, `Environment=(.*)`)), unit)
+		assert.Regexp(t, "useradd .* "+setting(t, unit, `User=(.*)`)+"$", createUser, unit)
+	}
 }
