@@ -5,6 +5,7 @@ package outage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -22,10 +23,11 @@ import (
 //
 // A Log is safe for concurrent use.
 type Log struct {
-	log      *slog.Logger
-	retryFor time.Duration
-	waiting  atomic.Bool // see StartWaiting
-	logged   atomic.Bool // the current outage has been logged
+	log       *slog.Logger
+	retryFor  time.Duration
+	waiting   atomic.Bool // see StartWaiting
+	logged    atomic.Bool // the current outage has been logged
+	attempted atomic.Bool // the command has made an attempt
 
 	// Attempts and reads are tracked separately, because a node that is full still answers reads.
 	readsFail atomic.Bool
@@ -50,9 +52,12 @@ func (l *Log) Trace() *redlock.Trace {
 	return &redlock.Trace{Attempt: l.noteAttempt, Wait: l.noteWait}
 }
 
-// NoteRead records the result of a read. It logs a failure at once, because the read has had its retries.
+// NoteRead records the result of a read. During the wait, it logs a failure at once, because the read has
+// had its retries and the next read may be far off.
 func (l *Log) NoteRead(err error) {
 	switch result := resultOf(err); {
+	case !l.attempted.Load(): // the attempts that follow will show whether the failure lasts
+		l.countAsAttempt(result, 0)
 	case result.answered:
 		l.readsFail.Store(false)
 		l.logEndIfOver()
@@ -63,12 +68,17 @@ func (l *Log) NoteRead(err error) {
 }
 
 func (l *Log) noteAttempt(_ context.Context, i redlock.AttemptInfo) {
-	switch result := resultOf(i.Err); {
-	case result.answered:
+	l.attempted.Store(true)
+	l.countAsAttempt(resultOf(i.Err), i.Elapsed)
+}
+
+func (l *Log) countAsAttempt(r result, elapsed time.Duration) {
+	switch {
+	case r.answered:
 		l.clearFailures()
-	case result.failedNodes != "":
-		if span := l.addFailure(result.connecting + i.Elapsed); span > l.retryFor {
-			l.logStart(result.failedNodes)
+	case r.failedNodes != "":
+		if span := l.addFailure(r.connecting + elapsed); span > l.retryFor {
+			l.logStart(r.failedNodes)
 		}
 	}
 }
@@ -138,12 +148,11 @@ func resultOf(err error) result {
 	var failed []string
 	pending, misconfigured := 0, 0
 	for _, n := range failure.Nodes {
-		isRestarted := !n.VotesAt.IsZero() // it has answered, and will vote again by itself
 		switch {
-		case n.Vote == 0:
+		case n.Vote == 0, !n.VotesAt.IsZero(): // a restarted node will vote again by itself
 			pending++
-		case n.Vote.Failed() && !isRestarted:
-			failed = append(failed, n.String())
+		case n.Vote.Failed():
+			failed = append(failed, fmt.Sprintf("%s: %v", n.Node, n.Err))
 		}
 		if errors.Is(n.Err, node.ErrConfig) {
 			misconfigured++

@@ -34,10 +34,10 @@ set -retry-for too, because its default is then 0. With -wait, the
 acquisition lasts as long as -wait allows instead, and also outlasts refused
 connections. Retries never delay stopping the job.
 
-While redlock waits without a quorum, it logs one warning that names the
-failed nodes, and another when a quorum answers again. A run that waits for a
-holder polls only one node, so it may notice an outage of the other nodes only
-when that holder gives up the lock.
+If failed nodes leave no quorum during -wait, redlock names them in one
+warning, and logs another when a quorum answers again. While it waits for a
+holder, redlock run polls only one node. It may therefore not notice an outage
+of the other nodes until that holder gives up the lock.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.

@@ -245,6 +245,35 @@ func TestAWaitingCommandDoesNotLogTheStallsThatItsRetriesCover(t *testing.T) {
 	}
 }
 
+func TestAWaitingCommandDoesNotLogABriefRefusalAtItsStart(t *testing.T) {
+	for _, line := range waitingCommands {
+		withHost(t, func(h *host) {
+			each(h.nodes, (*embedded.Node).Down)
+			h.start(line)
+			time.Sleep(200 * time.Millisecond)
+			each(h.nodes, (*embedded.Node).Up)
+			assert.Zero(h.t, <-h.exit)
+			assert.Empty(h.t, h.logged(""), line)
+		})
+	}
+}
+
+func TestAnOutageEndsOnlyWhenTheRestartedNodesVote(t *testing.T) {
+	for _, line := range waitingCommands {
+		withHost(t, func(h *host) {
+			each(h.nodes, (*embedded.Node).Down)
+			h.start(line + " -restart-guard 30s")
+			time.Sleep(5 * time.Second)
+			each(h.nodes, (*embedded.Node).Up)
+			time.Sleep(20 * time.Second)
+			assert.Empty(h.t, h.logged(outageEnds), line)
+
+			assert.Zero(h.t, <-h.exit)
+			assert.Len(h.t, h.logged(outageEnds), 1, line)
+		})
+	}
+}
+
 func TestAWaitWithAQuorumLogsNoOutage(t *testing.T) {
 	for _, line := range waitingCommands {
 		for name, f := range unreachable {
