@@ -109,13 +109,13 @@ func TestNoShippedAlertFiresForAnIntendedWait(t *testing.T) {
 	}
 }
 
-// withRunbooksRule appends the runbook's example to the shipped rules.
+// withRunbooksRule appends the group of the runbook's example to the shipped rules.
 func withRunbooksRule(t *testing.T, rules string) string {
 	runbook, err := os.ReadFile("../docs/runbook.md")
 	require.NoError(t, err)
-	example := regexp.MustCompile("(?s)```yaml(\n- alert: RedlockCallersWait.*?)\n```").FindSubmatch(runbook)
+	example := regexp.MustCompile("(?s)### RedlockCallersWait\n.*?```yaml\ngroups:\n(.*?)```").FindSubmatch(runbook)
 	require.NotNil(t, example)
-	return rules + strings.ReplaceAll(string(example[1]), "\n", "\n      ")
+	return rules + string(example[1])
 }
 
 // serve returns a program that uses the lock "ledger" and another lock after each pause. It also has
