@@ -36,8 +36,8 @@ connections. Retries never delay stopping the job.
 
 If failed nodes leave no quorum during -wait, redlock names them in one
 warning, and logs another when a quorum answers again. While it waits for a
-holder, redlock run polls only one node. It may therefore not notice an outage
-of the other nodes until that holder gives up the lock.
+holder, redlock run polls only one node. It may therefore not notice an
+outage of the other nodes until that holder gives up the lock.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
