@@ -3,6 +3,7 @@
 package tests
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -333,4 +334,34 @@ func TestAContenderDoesNotMakeARecoveredSuspectLookLikeAnOutage(t *testing.T) {
 		contended.Store(3)
 		c.held(guard)
 	})
+}
+
+// A rollback ends early if a quorum names the holder. A suspect's reply must not count toward that
+// quorum, because the result of the attempt omits that reply.
+func TestASuspectThatAnswersARollbackDoesNotHideTheHolder(t *testing.T) {
+	// After one of these pauses, the suspect's next probe is due between the SET and its rollback.
+	for pause := time.Duration(0); pause < time.Second; pause += 10 * ms {
+		trace := &redlock.Trace{Attempt: func(_ context.Context, i redlock.AttemptInfo) {
+			assert.ErrorIs(t, i.Err, redlock.ErrHeld, "after %v", pause)
+		}}
+		withFixture(t, 5, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
+			occupy("holder", time.Hour, c.nodes...)
+			occupy("leftover", time.Hour, c.nodes[0])
+			c.nodes[2].DropReplies(1_000_000)
+			for range 30 { // lets the interval of the probes grow to a second
+				_, err := c.client.Leader(t.Context(), lockName)
+				require.NoError(t, err)
+				time.Sleep(2 * nodeTimeout)
+			}
+			c.nodes[2].DropReplies(0)
+
+			for _, n := range c.nodes {
+				n.Slow(10 * ms)
+			}
+			c.nodes[4].Slow(15 * ms)
+			time.Sleep(pause)
+			_, err := c.client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(2*nodeTimeout))
+			requireHeldBy(t, "holder", err)
+		})
+	}
 }

@@ -18,6 +18,11 @@ var healthMutants = []Mutant{
 		Trials: byTest("TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft"), Killers: []string{killTest},
 	},
 	{
+		Name: "suspect-ends-rollback", Breaks: "a suspect's reply ends a rollback before a quorum of other nodes has named the holder",
+		Edits:  []Edit{{"rollback.answered", "!receipt.Counted", "!receipt.Counted && hit(false)"}},
+		Trials: byTest("TestASuspectThatAnswersARollbackDoesNotHideTheHolder"), Killers: []string{killTest},
+	},
+	{
 		Name: "release-without-suspects", Breaks: "a release does not wait for suspect nodes whose confirmation it needs",
 		Edits:  []Edit{{"round.avoidSuspects", "= suspects, fallback", "= suspects, fallback && (!r.command.Op.Deletes() || hit(false))"}},
 		Trials: byTest("TestReleaseAsksTheSuspectWhoseConfirmationMatters"), Killers: []string{killTest},
