@@ -122,16 +122,16 @@ func (h *host) holdLock(ttl time.Duration) {
 	time.Sleep(time.Second)
 }
 
-// awaitWarning returns the time until the log has the given number of outages, and checks that the
-// latest names exactly the failing nodes.
-func (h *host) awaitWarning(count int, failing []*embedded.Node) time.Duration {
+// awaitWarning returns the time until an outage is logged, and checks that the warning names exactly the
+// failing nodes.
+func (h *host) awaitWarning(failing []*embedded.Node) time.Duration {
 	began := time.Now()
-	for len(h.logged(outageBegins)) < count {
+	for len(h.logged(outageBegins)) == 0 {
 		require.Less(h.t, time.Since(began), 10*time.Minute, "the outage is not logged")
 		time.Sleep(100 * time.Millisecond)
 	}
 
-	warning := h.logged(outageBegins)[count-1]
+	warning := h.logged(outageBegins)[0]
 	for _, n := range h.nodes {
 		assert.Equal(h.t, slices.Contains(failing, n), strings.Contains(warning, n.Addr()), "%v in %s", n, warning)
 	}
@@ -148,7 +148,7 @@ func TestAWaitingCommandLogsAnOutageAtItsStartOnce(t *testing.T) {
 	forEachOutage(t, func(h *host, line string, f fault, failing []*embedded.Node) {
 		each(failing, f.begin)
 		h.start(line)
-		assert.Less(h.t, h.awaitWarning(1, failing), 10*time.Second)
+		assert.Less(h.t, h.awaitWarning(failing), 10*time.Second)
 
 		time.Sleep(30 * time.Second)
 		assert.Len(h.t, h.logged(""), 1)
@@ -175,7 +175,7 @@ func TestAWaitingCommandLogsAnOutageThatBeginsDuringALongWait(t *testing.T) {
 			limit = ttl
 		}
 		each(failing, f.begin)
-		assert.Less(h.t, h.awaitWarning(1, failing), limit)
+		assert.Less(h.t, h.awaitWarning(failing), limit)
 
 		time.Sleep(30 * time.Second)
 		assert.Len(h.t, h.logged(""), 1)
@@ -190,7 +190,7 @@ func TestAWaitingCommandLogsEachOutage(t *testing.T) {
 		h.holdLock(time.Hour)
 		each(failing, f.begin)
 		h.start(line)
-		h.awaitWarning(1, failing)
+		h.awaitWarning(failing)
 		time.Sleep(30 * time.Second)
 		each(failing, f.end)
 		time.Sleep(20 * time.Second)
@@ -209,7 +209,7 @@ func TestReadsDoNotEndAnOutageOfWrites(t *testing.T) {
 			full := h.nodes[:2]
 			each(full, (*embedded.Node).Fill)
 			h.start(line)
-			assert.Less(h.t, h.awaitWarning(1, full), 10*time.Second, line)
+			assert.Less(h.t, h.awaitWarning(full), 10*time.Second, line)
 
 			time.Sleep(30 * time.Second)
 			assert.Len(h.t, h.logged(""), 1, line)
@@ -223,23 +223,23 @@ func TestACommandThatWaitsForAnotherPeriodLogsAnOutage(t *testing.T) {
 		h.start("once -period day")
 		time.Sleep(time.Minute)
 		each(h.nodes[:2], (*embedded.Node).Down)
-		assert.Less(h.t, h.awaitWarning(1, h.nodes[:2]), 20*time.Second)
+		assert.Less(h.t, h.awaitWarning(h.nodes[:2]), 20*time.Second)
 	})
 }
 
 func TestAWaitingCommandDoesNotLogTheStallsThatItsRetriesCover(t *testing.T) {
-	for flags, stall := range map[string]time.Duration{"": 250 * time.Millisecond, " -retry-for 20s": 10 * time.Second} {
+	for flags, stall := range map[string]time.Duration{"": 250 * time.Millisecond, "-retry-for 20s": 10 * time.Second} {
 		for _, line := range waitingCommands {
 			withHost(t, func(h *host) {
 				h.holdLock(time.Hour)
-				h.start(line + flags)
+				h.start(line + " " + flags)
 				for range 12 {
 					each(h.nodes, (*embedded.Node).Hang)
 					time.Sleep(stall)
 					each(h.nodes, (*embedded.Node).Resume)
 					time.Sleep(7 * time.Second)
 				}
-				assert.Empty(h.t, h.logged(""), line+flags)
+				assert.Empty(h.t, h.logged(""), "%s %s", line, flags)
 			})
 		}
 	}
