@@ -113,10 +113,5 @@ func recordProcess(t *testing.T, process quietProcess, fault nodeFault, rules st
 
 	require.NoError(t, client.Ping(t.Context()))
 	time.AfterFunc(start, func() { process(t, client, nodes) })
-	recorded := recording{}
-	for scrape := range int(hour/2/scrapes) + 1 {
-		recorded.scrape(t, scrape, "server", reg, rules)
-		time.Sleep(scrapes)
-	}
-	return recorded.series()
+	return scrapeFor(t, hour/2, rules, reg)
 }

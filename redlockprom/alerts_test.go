@@ -171,7 +171,6 @@ func simulate(t *testing.T, failure int, rules string) []string {
 	f := &fleet{t: t, nodes: redlocktest.Nodes(5)}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	recorded := recording{}
 	var registries []*prometheus.Registry
 	for range 3 {
 		reg := prometheus.NewRegistry()
@@ -189,14 +188,22 @@ func simulate(t *testing.T, failure int, rules string) []string {
 	if restore := failures[failure].restore; restore != nil {
 		time.AfterFunc(repaired, func() { restore(f) })
 	}
-	for scrape := range int(hour/scrapes) + 1 {
+	series := scrapeFor(t, hour, rules, registries...)
+	cancel()
+	time.Sleep(time.Minute) // lets the workers exit
+	return series
+}
+
+// scrapeFor scrapes each registry as one instance, and returns the series of the metrics that the
+// rules name.
+func scrapeFor(t *testing.T, length time.Duration, rules string, registries ...*prometheus.Registry) []string {
+	recorded := recording{}
+	for scrape := range int(length/scrapes) + 1 {
 		for i, reg := range registries {
 			recorded.scrape(t, scrape, fmt.Sprintf("server-%d", i+1), reg, rules)
 		}
 		time.Sleep(scrapes)
 	}
-	cancel()
-	time.Sleep(time.Minute) // lets the workers exit
 	return recorded.series()
 }
 

@@ -4,7 +4,6 @@ package redlockprom_test
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -49,14 +48,7 @@ func (d deployment) record(t *testing.T, length time.Duration, rules string) (se
 			time.AfterFunc(began, func() { d.trouble(t, nodes) })
 		}
 
-		recorded := recording{}
-		for scrape := range int(length/scrapes) + 1 {
-			for i, reg := range registries {
-				recorded.scrape(t, scrape, fmt.Sprintf("server-%d", i+1), reg, rules)
-			}
-			sleep(t.Context(), scrapes)
-		}
-		series = recorded.series()
+		series = scrapeFor(t, length, rules, registries...)
 	})
 	return series
 }
