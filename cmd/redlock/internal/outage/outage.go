@@ -52,8 +52,8 @@ func (l *Log) Trace() *redlock.Trace {
 	return &redlock.Trace{Attempt: l.noteAttempt, Wait: l.noteWait}
 }
 
-// NoteRead records the result of a read. During the wait, it logs a failure at once, because the read has
-// had its retries and the next read may be far off.
+// NoteRead records the result of a read. After the first attempt, it logs a failed read at once, because
+// that read has already been retried, and the next read can be a third of the TTL away.
 func (l *Log) NoteRead(err error) {
 	switch result := resultOf(err); {
 	case !l.attempted.Load(): // the attempts that follow will show whether the failure lasts
@@ -83,8 +83,9 @@ func (l *Log) countAsAttempt(r result, elapsed time.Duration) {
 	}
 }
 
-// noteWait ends the failures of a caller that stays in a node's queue, where it makes no attempts. In
-// an outage, the caller would have left the queue within a few polls, because no quorum confirms the holder.
+// noteWait detects a recovery while the command waits in a node's queue, where it makes no attempts. A
+// waiter leaves the queue within a few polls unless a quorum confirms the holder, so a longer stay shows
+// that a quorum answers.
 func (l *Log) noteWait(_ context.Context, i redlock.WaitInfo) {
 	const fewPolls = 5 * time.Second
 	if i.Node != "" && time.Since(l.failures().ended) > fewPolls {
