@@ -22,7 +22,7 @@ import (
 var (
 	modelFirstSeed = flag.Uint64("model.seed", 1, "first seed of the model test")
 	modelSeeds     = flag.Uint64("model.seeds", 0, "number of seeds that the model test runs; 0 selects the default")
-	modelKeepGoing = flag.Bool("model.all", false, "run all seeds of the model test, and list the violations without logs")
+	modelKeepGoing = flag.Bool("model.all", false, "run all seeds of the model test, and write the logs of failed seeds only to files")
 )
 
 // Hosts run one job from Go and from the command, with random options, timers and faults. Every
@@ -31,21 +31,22 @@ var (
 // The seed fixes the scenario. Backoffs and the order of goroutines within one instant remain
 // random, so a failure may need several runs to recur:
 //
-//	go test ./cmd/redlock/internal/run -run RandomSchedules -model.seed 17 -model.seeds 1 -count 20
+//	go test ./cmd/redlock/internal/run -run RandomSchedules -model.seed 17 -model.seeds 1 -count 100 -failfast
 func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Setenv(tokenVariable, "")
 	seen := map[once.State]int{}
 	seeds := cmp.Or(*modelSeeds, uint64(150/sampling.Stride()))
 	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
-		m := modelChecker{seen: seen}
-		synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
-		m.check()
-		if len(m.violations) > 0 && !*modelKeepGoing {
-			t.Logf("%d nodes, RetryMax %v:\n%s", m.nodes, m.retryMax, strings.Join(m.log, "\n"))
-		}
-		for _, v := range m.violations {
-			t.Errorf("seed %d: %s", seed, v)
-		}
+		// The subtest's name identifies the seed after a deadlock, a timeout or a failed assertion.
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			m := modelChecker{seen: seen}
+			synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
+
+			m.check()
+			if len(m.violations) > 0 {
+				m.report(t, seed)
+			}
+		})
 	}
 	t.Logf("states that History has reported: %v", seen)
 }
