@@ -84,6 +84,7 @@ func (m *modelChecker) check() {
 	}
 	for _, a := range m.attempts {
 		m.checkAttempt(a)
+		m.checkExclusion(a)
 	}
 	for _, o := range m.operations {
 		switch o.api {
@@ -211,11 +212,8 @@ func (m *modelChecker) checkStart(r *modelRun) {
 		}
 	}
 	for _, o := range m.runs {
-		if o == r || o.began.After(r.began) || m.wiped(-1, o.call.began, r.began) {
+		if o == r || o.began.After(r.began) {
 			continue
-		}
-		if o.ended.After(r.began) && !o.stubborn {
-			m.failf(c, r.id, "started while %s ran the job", o.call.name)
 		}
 		if o.id == "" && o.err == nil && !o.lost && !o.call.crashed && modelWithin(o.ended, p.Start, p.End.Add(-time.Second)) &&
 			r.began.Add(time.Second).Before(o.keptUntil()) && len(m.steady(o.call.began.Add(-2*m.length), r.began)) == m.nodes {
