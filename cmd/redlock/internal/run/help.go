@@ -165,6 +165,10 @@ if the job fails or its host crashes. Without -wait, they exit with 75. A
 crashed host holds the lock until it expires, so -skip-held, -held-exit 0 or
 systemd's SuccessExitStatus=75 can report success although no job is running.
 
+With -period and -held-exit 0, but without -skip-held, once reads the lock
+again when -wait ends, and exits with 75 if the holder has left. During an
+outage, that read can add -connect-timeout and -retry-for to the wait.
+
 If the holder is running another period, or is a redlock run, once waits for
 it even with -skip-held. It waits for -wait, or else for the length of the
 period plus -loss-guard, and then exits with 75 and an error that names the

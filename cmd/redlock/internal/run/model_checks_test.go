@@ -287,6 +287,8 @@ func (m *modelChecker) checkDuration(c *modelCall) {
 		if m.happened(-1, c.began, c.ended, "up", "restart") { // the record read and the acquisition may each time out
 			connecting *= 2
 		}
+	} else if c.rechecksHolder() && !m.reachable(c.ended.Add(-modelConnectTimeout), c.ended) {
+		connecting = modelConnectTimeout
 	}
 	for _, t := range append(c.renewals(), c.ended) {
 		if least, _ := m.waited(c, t); least > limit+rounds+connecting+modelMoment {
