@@ -8,10 +8,13 @@
 //	REDLOCK_FULL_SEARCH=1 go test ./tests/model
 //	go test ./tests/model -model.seeds 10000
 //
+// A search begins at -model.seed and stops at the first failure, unless -model.all is set.
+//
 // TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,
 // while nodes restart and are flushed.
 //
-// A failure prints its seed, which determines the configuration, the faults and each caller's
+// A failure prints the operations and the commands that the nodes received, up to the violation.
+// It also prints its seed, which determines the configuration, the faults and each caller's
 // operations. The lock tokens and the order of goroutines within one instant remain random, so a
 // failure may not recur. The following command determines those too. It runs a seed with a fixed
 // sequence of goroutine schedules and stops at the first failure, so it fails in the same way

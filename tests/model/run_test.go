@@ -15,6 +15,7 @@ import (
 var (
 	modelFirstSeed = flag.Uint64("model.seed", 1, "first seed of TestModel")
 	modelSeeds     = flag.Uint64("model.seeds", 0, "number of seeds that TestModel runs; 0 selects the default")
+	modelKeepGoing = flag.Bool("model.all", false, "run the remaining seeds after a failure")
 )
 
 const modelDefaultSeeds = 128
@@ -47,19 +48,20 @@ func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted 
 	features := map[string]int{}
 	completed := 0
 	seeds := cmp.Or(*modelSeeds, uint64(modelDefaultSeeds/sampling.Stride()))
-	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && !t.Failed(); seed++ {
+	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newModelWorld(newScenario(seed))
 				w.run()
-				w.log.report(t, w.scenario, features)
+				w.log.report(t, w.scenario, w.nodes, features)
 				completed++
 			})
 		})
 	}
-	if t.Failed() || completed < modelDefaultSeeds {
+	if completed < modelDefaultSeeds {
 		return
 	}
+
 	t.Logf("features: %v", features)
 	for _, feature := range wanted {
 		if features[feature] < modelFeatureFloor {
