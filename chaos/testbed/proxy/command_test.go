@@ -149,6 +149,47 @@ func TestDuplicateIsCarriedOutTwiceAndAnsweredOnce(t *testing.T) {
 	})
 }
 
+func TestALateDuplicateNeverOvertakesItsOriginal(t *testing.T) {
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"GET"}, Min: 3 * late})
+		p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"INCR"}, Min: late})
+		w := dial(t, p)
+		w.send("GET n", "INCR n")
+		require.Equal(t, 3*late, timed(t, func() { w.expect("$-1\n:1\n") }))
+
+		synctest.Wait() // the copy is overdue, so it follows at once
+		requireReply(t, "2", server, "GET", "n")
+	})
+}
+
+func TestALateDuplicateArrivesOnTimeIfItsOriginalFailsOrIsLost(t *testing.T) {
+	for name, failOriginal := range map[string]func(*proxy.Proxy, *wire){
+		"error reply": func(_ *proxy.Proxy, w *wire) {
+			w.send("SET n text", "INCR n", "DEL n")
+			w.expect("+OK\n-ERR value is not an integer or out of range\n:1\n")
+		},
+		"connection ends": func(p *proxy.Proxy, w *wire) {
+			p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer, Commands: []string{"GET"}})
+			w.send("GET n", "INCR n")
+			synctest.Wait()
+			p.Sever()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+				p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"INCR"}, Min: late})
+				failOriginal(p, dial(t, p))
+
+				time.Sleep(late - time.Nanosecond)
+				requireReply(t, nil, server, "GET", "n")
+				time.Sleep(time.Nanosecond)
+				synctest.Wait()
+				requireReply(t, "1", server, "GET", "n")
+			})
+		})
+	}
+}
+
 func TestLateDeliverStallsTheConnectionOfAClientThatStays(t *testing.T) {
 	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
 		p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: late, Count: 1})

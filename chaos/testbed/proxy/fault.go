@@ -57,7 +57,8 @@ const (
 	LateDeliver Kind = "late-deliver"
 	// Duplicate sends the request twice in a row and discards the second reply. If Min or Max is
 	// set, the copy is sent after that delay over a new connection, and does not block later
-	// requests.
+	// requests. The copy never overtakes the original: it also waits until the server has answered
+	// the original, or that connection has ended.
 	Duplicate Kind = "duplicate"
 	// ErrorReply answers the request with the error in Reply and does not forward it to the server.
 	ErrorReply Kind = "error-reply"

@@ -41,7 +41,12 @@ func (s *session) reply(raw []byte) {
 		s.forwardUnsolicitedLocked(raw)
 		return
 	}
-	s.answerLocked(s.nextLocked(), raw)
+
+	to := s.nextLocked()
+	if to.answered != nil {
+		close(to.answered)
+	}
+	s.answerLocked(to, raw)
 	s.sendInjectedLocked()
 	if s.draining && len(s.slots) == 0 {
 		_ = s.upstream.Close()

@@ -134,10 +134,10 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 		s.forward(m, s.makeLate(out, r.delay(dice)), nil)
 	case Duplicate:
 		s.proxy.count(r.Kind)
-		s.forward(m, out, nil)
 		if d := r.delay(dice); d > 0 {
-			s.proxy.deliverLate(s.makeLate(out, d))
+			s.forwardWithLateCopy(m, out, d)
 		} else {
+			s.forward(m, out, nil)
 			s.forward(m, out, r)
 		}
 	case EOFAfterApply, Cut:
@@ -147,6 +147,22 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 	case DropReply:
 		s.forward(m, out, r)
 	}
+}
+
+// forwardWithLateCopy sends a request to the server, and a copy over a new connection after d. The original
+// may wait behind a delayed request, and a copy that ran first would change the reply that the client gets.
+func (s *session) forwardWithLateCopy(m *message, out parcel, d time.Duration) {
+	m.answered = make(chan struct{})
+	s.forward(m, out, nil)
+
+	late := s.makeLate(out, d)
+	s.proxy.work.Go(func() {
+		select {
+		case <-m.answered:
+		case <-s.serverDone:
+		}
+		s.proxy.deliverLate(late)
+	})
 }
 
 // makeLate returns the parcel delayed by d and marked for delivery even if its connection ends.

@@ -16,7 +16,8 @@ type message struct {
 
 	idle time.Duration // time since the connection's previous request
 
-	done func(reply []byte, fault Kind) // the observer's callback; may be nil
+	done     func(reply []byte, fault Kind) // the observer's callback; may be nil
+	answered chan struct{}                  // closed when the server replies; nil unless a copy waits for that
 }
 
 // report passes the result of a request to the proxy's observer, at most once.
