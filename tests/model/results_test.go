@@ -68,30 +68,6 @@ func (m *lockModel) snapshot(h *modelHold) modelSnapshot {
 	return modelSnapshot{at: m.log.now(), deadline: h.deadline, err: err}
 }
 
-func (m *lockModel) checkExtend(ctx context.Context, h *modelHold, ttl time.Duration, before modelSnapshot, err error) {
-	after, ok := m.snapshot(h), false
-	wanted := before.at + m.scenario.onNode(ttl) - modelRounding
-	switch {
-	case err == nil && wanted < before.deadline:
-		m.log.count("shorter extension")
-		ok = before.err == nil
-	case err == nil:
-		m.log.count("longer extension")
-		ok = before.err == nil && (after.deadline >= wanted || after.err != nil)
-	case errors.Is(err, redlock.ErrLost), errors.Is(err, redlock.ErrReleased):
-		ok = after.err != nil
-	case errors.Is(err, context.DeadlineExceeded):
-		limit, _ := ctx.Deadline()
-		m.checkOutageReported("Extend", h.call.process, limit.Sub(m.log.start), err)
-		ok = ctx.Err() != nil && (!errors.Is(err, redlock.ErrNoQuorum) || !m.isExtendable(h))
-	case errors.Is(err, redlock.ErrNoQuorum):
-		ok = !m.isExtendable(h)
-	}
-	if !ok {
-		m.log.failf("result", "Extend(%v) of %v returned %v; before: %v, after: %v", ttl, h, err, before, after)
-	}
-}
-
 func (m *lockModel) checkRelease(h *modelHold, before modelSnapshot, err error) {
 	late, closing, ok := before.at >= before.deadline, h.call.process.closing.Load(), false
 	switch {
@@ -145,12 +121,16 @@ func (m *lockModel) checkClosed(p *modelProcess) {
 }
 
 // checkShutdown checks that Shutdown released the locks that it may release, and named the others.
-func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, err error) {
+// The call began at start.
+func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, start time.Duration, err error) {
+	deadline, _ := ctx.Deadline()
+	mayReportOutage := m.healthyNodes(p, start) < m.scenario.quorum() || m.mayMissRecovery(p, deadline.Sub(m.log.start)-start)
+
 	left := &redlock.LeftError{}
 	timedOut := ctx.Err() != nil && errors.Is(err, ctx.Err())
 	noQuorum := errors.Is(err, redlock.ErrNoQuorum)
 	switch {
-	case noQuorum && m.scenario.steady():
+	case noQuorum && !mayReportOutage:
 		m.log.failf("true outage", "Shutdown of %s returned %+v on a healthy quorum", p.name, err)
 	case errors.As(err, &left):
 		m.log.count("LeftError")
@@ -168,7 +148,7 @@ func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, err erro
 		case timedOut: // the caller gave Shutdown no time for the releases
 		case closed && mustRelease:
 			m.log.failf("shutdown", "Shutdown did not release %v", h)
-		case (h.call.do || state.byShutdown) && m.scenario.steady():
+		case (h.call.do || state.byShutdown) && !noQuorum:
 			m.checkDeleted("shutdown", h)
 		}
 	}

@@ -30,6 +30,14 @@ var modelFeatures = []string{
 	"repair", "expiry", "late release", "clean release", "MinHold",
 	"pause", "pause in handoff", "node fault", "Close", "Shutdown", "LeftError", "release by Shutdown",
 	"skip", "stale key", "loss proved by extension", "loss proved by release", "loss proved by Do",
+	"extension after a fault", "keep-alive after a fault", "MinHold after a fault",
+	"extension after a pause", "keep-alive after a pause", "MinHold after a pause",
+}
+
+// modelGuardedFeatures is like modelFeatures, for the runs with both guards.
+var modelGuardedFeatures = []string{
+	"delay", "flush under a holder", "node restart under a holder", "local handoff", "queue grant", "fencing token",
+	"extension after a fault", "keep-alive after a fault", "MinHold after a fault",
 }
 
 const modelFeatureFloor = 5
@@ -40,9 +48,7 @@ func TestModel(t *testing.T) { runModel(t, newModelScenario, modelFeatures) }
 
 // TestModelWithBothGuards is like TestModel, but any number of nodes may restart, and one node is
 // flushed per guard window.
-func TestModelWithBothGuards(t *testing.T) {
-	runModel(t, newGuardedScenario, []string{"delay", "flush under a holder", "node restart under a holder", "local handoff", "queue grant", "fencing token"})
-}
+func TestModelWithBothGuards(t *testing.T) { runModel(t, newGuardedScenario, modelGuardedFeatures) }
 
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {
 	features := map[string]int{}

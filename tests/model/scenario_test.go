@@ -96,10 +96,6 @@ func (s modelScenario) settle() time.Duration {
 	return modelSettle
 }
 
-// steady reports whether a fixed quorum answers every request in time. Extensions, MinHold and
-// Shutdown depend on that, because they need the particular nodes that have a lock's key.
-func (s modelScenario) steady() bool { return !s.faults && !s.pauses && !s.guards }
-
 // nodeRate returns the fastest rate of node clocks that the drift factor covers.
 func (s modelScenario) nodeRate() float64 { return 1 / (1 - s.drift.Factor) }
 

@@ -49,26 +49,26 @@ type lockModel struct {
 type modelHold struct {
 	call  *modelCall
 	token string
+	value string // what the nodes store
 	fence int64
 	since time.Duration
 
 	// Guarded by lockModel.mu. The caller's goroutine may read lock without it.
-	lock         *redlock.Lock // nil until the caller has it
-	deadline     time.Duration // the latest deadline that the lock has reported
-	uncapped     time.Duration // the latest deadline from the grant or Extend, which MaxHold does not limit
-	renewals     int
-	keptAlive    bool
-	released     bool          // the holder has stopped relying on the lock
-	byShutdown   bool          // Shutdown released it
-	freed        map[int]bool  // the nodes that were seen without the key since the release
-	blockedUntil time.Duration // MinHold keeps others out until then
-	ended        error         // the error that Trace.Ended reported
-	endedAt      time.Duration
-	erased       bool // a node has lost the key
-	quorumLost   bool // the erased keys left no quorum that lasts until the deadline
+	lock       *redlock.Lock // nil until the caller has it
+	deadline   time.Duration // the latest deadline that the lock has reported
+	uncapped   time.Duration // the latest deadline from the grant or Extend, which MaxHold does not limit
+	renewals   int
+	keptAlive  bool
+	released   bool            // the holder has stopped relying on the lock
+	byShutdown bool            // Shutdown released it
+	freed      map[int]bool    // the nodes that were seen without the key since the release
+	missingAt  []time.Duration // by node: when it was last seen without the key since the grant, or 0
+	marker     *modelMarker    // nil unless the lock was released before MinHold had passed
+	ended      error           // the error that Trace.Ended reported
+	endedAt    time.Duration
+	erased     bool // a node has lost the key
+	quorumLost bool // the erased keys left no quorum that lasts until the deadline
 }
-
-func (h *modelHold) value() string { return h.token + "/" + h.call.process.name }
 
 func (h *modelHold) String() string {
 	return fmt.Sprintf("lock %q %.8s of %s", h.call.name, h.token, h.call.caller)
@@ -132,7 +132,10 @@ func (m *lockModel) onAcquireDone(ctx context.Context, i redlock.AcquireDoneInfo
 		return
 	}
 
-	h := &modelHold{call: call, token: i.Token, fence: i.Fence, since: m.log.now(), freed: map[int]bool{}}
+	h := &modelHold{
+		call: call, token: i.Token, value: i.Token + "/" + call.process.name, fence: i.Fence, since: m.log.now(),
+		freed: map[int]bool{}, missingAt: make([]time.Duration, len(m.nodes)),
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h.erased = m.erased[h.token]
@@ -169,12 +172,7 @@ func (m *lockModel) checkSuccessionLocked(previous, h *modelHold) {
 			m.log.failf("fencing", "%v has fence %d after %d", h, h.fence, previous.fence)
 		}
 	}
-	if previous.blockedUntil > 0 && !previous.call.process.closing.Load() { // Close drops unsent markers
-		m.log.count("MinHold")
-		if h.since < previous.blockedUntil {
-			m.log.failf("MinHold", "%v was granted while %v keeps others out until %v", h, previous, previous.blockedUntil)
-		}
-	}
+	m.checkMinHoldLocked(previous, h)
 }
 
 // granted checks a lock that has just reached its caller.
@@ -233,6 +231,9 @@ func (m *lockModel) onExtended(_ context.Context, i redlock.ExtendedInfo) {
 	if i.Err == nil {
 		m.log.count("keep-alive")
 		h.renewals++
+		if m.mustBeRenewedLocked(h) {
+			m.countAfterFaultLocked("keep-alive", h.call.process)
+		}
 	}
 	caps := h.call.keepAlive
 	if caps.MaxCount > 0 && h.renewals > caps.MaxCount {
@@ -248,11 +249,8 @@ func (m *lockModel) releasing(h *modelHold) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.log.printf("%v: releasing", h)
-	now := m.log.now()
-	// A MinHold marker replaces the key only if it arrives before the key expires. Its TTL is
-	// rounded down to milliseconds and runs on the node's clock.
-	if left := h.since + h.call.minHold - now; left > 0 && !h.released && !h.erased && m.scenario.steady() && now+modelNodeTimeout < h.deadline {
-		h.blockedUntil = now + m.scenario.onNode(left-time.Millisecond)
+	if !h.released {
+		h.marker = m.expectedMarkerLocked(h)
 	}
 	h.released = true
 }
@@ -300,8 +298,8 @@ func (m *lockModel) checkLossLocked(h *modelHold) {
 	}
 	switch caps := h.call.keepAlive; {
 	case !errors.Is(h.ended, redlock.ErrKeepAliveLimit):
-		if h.keptAlive && m.isExtendableLocked(h) {
-			m.log.failf("keep-alive", "%v was lost although nothing failed: %v", h, h.ended)
+		if m.mustBeRenewedLocked(h) {
+			m.log.failf("keep-alive", "%v was lost although a healthy quorum had its key: %v", h, h.ended)
 		}
 	case caps.MaxCount > 0 && h.renewals >= caps.MaxCount:
 		m.log.count("MaxCount reached")

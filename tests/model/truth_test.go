@@ -34,13 +34,20 @@ func (m *lockModel) sample() {
 }
 
 func (m *lockModel) sampleLocked() {
-	for i, n := range m.nodes {
-		for _, name := range m.scenario.names {
+	now := m.log.now()
+	for _, name := range m.scenario.names {
+		h := m.latest[name]
+		for i, n := range m.nodes {
 			value, _, ok := n.Get(name)
 			if ok {
-				m.storedAt[modelCopy{i, name, value}] = m.log.now()
+				m.storedAt[modelCopy{i, name, value}] = now
 			}
-			if h := m.latest[name]; h != nil && h.released && value != h.value() {
+			if h == nil || value == h.value {
+				continue
+			}
+
+			h.missingAt[i] = now
+			if h.released {
 				h.freed[i] = true
 			}
 		}
@@ -62,32 +69,6 @@ func (m *lockModel) sampleBacklog(i int) {
 	}
 }
 
-// setFailing records that node i fails from now on. executes means that only its replies are affected.
-func (m *lockModel) setFailing(i int, executes bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.failedUntil[i] = time.Hour
-	if !executes {
-		m.unreachableUntil[i] = time.Hour
-	}
-}
-
-// setRecovered records that the fault of node i has ended.
-func (m *lockModel) setRecovered(i int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.failedUntil[i] = m.log.now()
-	m.unreachableUntil[i] = min(m.unreachableUntil[i], m.log.now())
-}
-
-// setRestarted records that node i restarts now.
-func (m *lockModel) setRestarted(i int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.youngUntil[i] = m.log.now() + modelGuardWindow
-	m.unreachableUntil[i] = max(m.unreachableUntil[i], m.log.now()) // a restart breaks the connections
-}
-
 // erase deletes the key of the named lock's current holder from some nodes. That violates the
 // library's safety assumptions, but its calls must still report the loss accurately.
 func (m *lockModel) erase(name string, nodes []int) {
@@ -99,7 +80,7 @@ func (m *lockModel) erase(name string, nodes []int) {
 	}
 	m.sampleLocked()
 	for _, i := range nodes {
-		if value, _, _ := m.nodes[i].Get(name); value == h.value() {
+		if value, _, _ := m.nodes[i].Get(name); value == h.value {
 			m.nodes[i].Delete(name)
 			m.log.printf("%v: erased on %v", h, m.nodes[i])
 			h.erased = true
@@ -184,7 +165,7 @@ func (m *lockModel) checkLossReported(op string, h *modelHold, start time.Durati
 	var lacking []int
 	for i := range m.nodes {
 		reachable := m.failedUntil[i] <= max(start-modelSettle, 0) && health[i].State == redlock.NodeUp && health[i].Since.Before(m.log.start.Add(start))
-		if reachable && m.storedAt[modelCopy{i, h.call.name, h.value()}] < start {
+		if reachable && m.storedAt[modelCopy{i, h.call.name, h.value}] < start {
 			lacking = append(lacking, i+1)
 		}
 	}
@@ -202,16 +183,4 @@ func (m *lockModel) hasLostQuorum(h *modelHold) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return h.quorumLost
-}
-
-func (m *lockModel) isExtendable(h *modelHold) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.isExtendableLocked(h)
-}
-
-// isExtendableLocked reports whether a quorum of nodes has the key and answers in time. If a
-// minority is slow, all remaining nodes must have the key.
-func (m *lockModel) isExtendableLocked(h *modelHold) bool {
-	return m.scenario.steady() && !h.quorumLost && (!h.erased || !m.scenario.slow)
 }

@@ -247,8 +247,9 @@ func (w *modelWorld) shutdown(p *modelProcess, timeout time.Duration) {
 	p.shuttingDown.Store(true)
 	w.log.count("Shutdown")
 	w.log.printf("%s: Shutdown within %v", p.name, timeout)
+	start := w.log.now()
 	err := p.Shutdown(ctx)
 	w.log.printf("%s: Shutdown returned %v", p.name, err)
 	w.model.checkClosed(p)
-	w.model.checkShutdown(ctx, p, err)
+	w.model.checkShutdown(ctx, p, start, err)
 }
