@@ -2,17 +2,39 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"net"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/history"
 )
 
 // Simulate is like Run, but its nodes work in a synctest bubble. Drivers reach them with [Dialer].
 func Simulate(ctx context.Context, config Config) (*Result, error) {
-	return run(ctx, config, func(s cluster.Setup) (cluster.Cluster, error) {
-		s.Simulated = true
-		return cluster.NewWire(s)
-	})
+	return run(ctx, config, newSimulatedBackend)
+}
+
+func newSimulatedBackend(s cluster.Setup) (cluster.Cluster, error) {
+	s.Simulated = true
+	return cluster.NewWire(s)
+}
+
+// SimulateWithStalls is like Simulate, but judges the run as if the machine had stalled at the given times. A
+// synctest bubble never stalls.
+func SimulateWithStalls(ctx context.Context, config Config, stalls ...history.Span) (*Result, error) {
+	c, err := start(config, newSimulatedBackend)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := c.record(ctx, &config)
+	if err := errors.Join(err, c.Close()); err != nil {
+		return nil, err
+	}
+
+	c.setup.Log.Add(history.Event{Kind: history.End})
+	rec.Events, rec.stalls = c.setup.Log.Events(), stalls
+	result, _ := c.judge(rec, &config)
+	return result, nil
 }
 
 // Dialer returns a function that dials a simulated node. ctx is the context passed to the driver.

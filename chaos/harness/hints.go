@@ -8,12 +8,18 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // hints returns notes about suspicious behavior that fails no check, separated by semicolons, or "".
 func (c *checker) hints() string {
-	all := []string{c.availabilityHint(), c.constantFailure(history.Extended, "Extend"), c.constantFailure(history.Released, "Release")}
+	all := []string{
+		c.availabilityHint(),
+		c.expiredGrants(),
+		c.constantFailure(history.Extended, "Extend"),
+		c.constantFailure(history.Released, "Release"),
+	}
 	return strings.Join(slices.DeleteFunc(all, func(hint string) bool { return hint == "" }), "; ")
 }
 
@@ -34,6 +40,22 @@ func (c *checker) availabilityHint() string {
 		}
 	}
 	return ""
+}
+
+// expiredGrants returns a note with the number of locks that had no validity left when the library returned
+// them, or "". They fail no check, because a stall can use up the validity of a correct lock too.
+func (c *checker) expiredGrants() string {
+	count := 0
+	for i := range c.Events {
+		if e := &c.Events[i]; e.Kind == history.Failed && e.Text == workload.NoValidity {
+			count++
+		}
+	}
+
+	if count == 0 {
+		return ""
+	}
+	return words.Plural(count, "acquire call") + " succeeded with no validity left"
 }
 
 // tinyClaims returns a note if a library never claimed even a hundredth of the TTL, and otherwise "". Such

@@ -62,6 +62,18 @@ func (n *textbookNode) connect(ctx context.Context) error {
 	return nil
 }
 
+// dialOnce returns a dial function that fails after its first call.
+func dialOnce(dial func(context.Context) (net.Conn, error)) func(context.Context) (net.Conn, error) {
+	hasDialed := false
+	return func(ctx context.Context) (net.Conn, error) {
+		if hasDialed {
+			return nil, net.ErrClosed
+		}
+		hasDialed = true
+		return dial(ctx)
+	}
+}
+
 func (n *textbookNode) exchange(ctx context.Context, command []string) (reply string, err error) {
 	deadline, _ := ctx.Deadline()
 	if err := n.conn.SetReadDeadline(deadline); err != nil {

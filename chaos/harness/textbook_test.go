@@ -40,6 +40,9 @@ const (
 	roundsDownInExtend    mistake = "TTL rounded down in extending"
 	renewsAfterFailure    mistake = "new validity after a failed extension"
 	sharedToken           mistake = "one token for all clients"
+	waitersRenew          mistake = "PEXPIRE even if SETNX fails"
+	neverReconnects       mistake = "no new connection after an error"
+	grantsWithoutValidity mistake = "no check of the validity in acquiring"
 )
 
 // A variant is an unusual but correct way to implement Redlock.
@@ -61,6 +64,8 @@ const (
 	extendScript  = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) end return 0`
 	acquireScript = `if redis.call("SETNX", KEYS[1], ARGV[1]) == 1 then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) end return 0`
 	checkScript   = `if redis.call("GET", KEYS[1]) == ARGV[1] then return 1 end return 0`
+
+	renewingScript = `local set = redis.call("SETNX", KEYS[1], ARGV[1]) redis.call("PEXPIRE", KEYS[1], ARGV[2]) return set`
 )
 
 // A textbook is a Redlock that follows the published algorithm, except for one mistake. It has no
@@ -80,6 +85,9 @@ func (t textbook) driver(ctx context.Context, nodes []driver.Node) (driver.Locke
 		if t.simulated {
 			dialNode := harness.Dialer(ctx)
 			dial = func(ctx context.Context) (net.Conn, error) { return dialNode(ctx, i+1) }
+		}
+		if t.mistake == neverReconnects {
+			dial = dialOnce(dial)
 		}
 		l.nodes = append(l.nodes, &textbookNode{dial: dial, open: open, keepsConnection: t.variant == oneConnection})
 	}
@@ -209,7 +217,7 @@ func (l *textbookLocker) TryAcquire(ctx context.Context, name string, ttl time.D
 		start = time.Now()
 	}
 	lock.until = l.deadline(start, ttl)
-	if l.isWon(v) && lock.Remaining() > 0 {
+	if l.isWon(v) && (lock.Remaining() > 0 || l.mistake == grantsWithoutValidity) {
 		return lock, nil
 	}
 
@@ -238,6 +246,8 @@ func (l *textbookLock) set(ctx context.Context, n *textbookNode, ttl time.Durati
 			return false, err
 		}
 		return n.do(ctx, "PEXPIRE", l.name, px)
+	case l.mistake == waitersRenew:
+		return n.do(ctx, "EVAL", renewingScript, "1", l.name, l.token, px)
 	case l.variant == scriptedExpiry:
 		return n.do(ctx, "EVAL", acquireScript, "1", l.name, l.token, px)
 	}

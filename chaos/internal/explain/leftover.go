@@ -223,6 +223,19 @@ func (l *leftover) isOverextended(ttl time.Duration) bool {
 	return l.extension != nil && l.ttl > maxPadded(ttl)
 }
 
+// expiresInTime reports whether the leftover ends at most one TTL after its client should have deleted it.
+// A missed delete cannot explain a key that lasts longer, such as a key that the waiters renew.
+func (v *violation) expiresInTime(l *leftover) bool {
+	deleteDue := v.origin(l).To
+	lastWrite := l.set
+	if l.extension != nil && l.extension.sent <= deleteDue {
+		lastWrite = l.extension
+	}
+
+	ttlStart := max(deleteDue, lastWrite.at) // a fault can delay the write
+	return l.ttl >= 0 && l.found+l.ttl <= ttlStart+maxPadded(v.MaxTTL)
+}
+
 // lostNeededReply reports whether a fault dropped a reply that the client may have needed before it could
 // delete the leftover, such as NOSCRIPT or the reply to a WATCH. A script that ran needs no reply.
 func (v *violation) lostNeededReply(l *leftover) bool {

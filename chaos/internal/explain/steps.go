@@ -133,13 +133,22 @@ func (v *violation) merged(steps []step) (rows []step) {
 			place = cell{c, fanOutOf(c, rows), 1}
 		}
 		if place.row == len(rows) {
-			row := newStep(c.at, "command", c.client, c.String())
+			row := newStep(c.at, "command", c.client, c.stepText())
 			row.command, row.Replies = c, make([]string, v.Nodes)
 			rows = append(rows, row)
 		}
 		latest[c.node], rows[place.row].Replies[c.node-1] = place, reply
 	}
 	return rows
+}
+
+// stepText describes a command. A step has the time of the reply, so a delayed command would otherwise seem
+// to belong to a later call of its client.
+func (c *command) stepText() string {
+	if delay := c.at - c.sent; delay > fanOut {
+		return fmt.Sprintf("%s (sent %s earlier)", c, words.Length(delay))
+	}
+	return c.String()
 }
 
 // fanOutOf returns the index of the row in which the client sent the same command to other nodes,

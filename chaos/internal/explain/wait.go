@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // maxWaiters is the number of waiting clients whose steps an explanation lists in full.
@@ -35,7 +36,7 @@ type Blockage struct {
 	Breach      rules.Breach
 
 	// MissedDelete is set if the keys that blocked the lock may be those of deletes that timed out. It is
-	// not set if the keys do not expire, or if the lock never sends such deletes.
+	// not set if the keys outlast a TTL without such a delete, or if the lock never sends such deletes.
 	MissedDelete bool
 
 	// LostReply is set if the lock was blocked only because a fault dropped a reply that a delete needed.
@@ -83,7 +84,7 @@ func (w Wait) Explain(run *history.Intervals, t *Transcript) (b Blockage) {
 	case w.DuringOutage && slices.ContainsFunc(calls, v.isSlowFailure):
 		cause = v.timeoutAdvice()
 	default:
-		cause = v.describeLeftovers(leftovers)
+		cause = v.abandonedNodes(w, calls) + v.describeLeftovers(leftovers)
 	}
 	b.Explanation = v.explanation(w.Summary + faults + cause + details)
 	return b
@@ -92,6 +93,31 @@ func (w Wait) Explain(run *history.Intervals, t *Transcript) (b Blockage) {
 // isSlowFailure reports whether a single attempt took a large part of the TTL, and ended with an error.
 func (v *violation) isSlowFailure(c history.Call) bool {
 	return c.Try && c.Outcome == history.Refused && c.Class != history.IsHeld && c.Length() >= v.MaxTTL/2
+}
+
+// abandonedNodes returns sentences if a client's calls kept failing without asking a majority of the nodes,
+// although those had no fault. Otherwise it returns "".
+func (v *violation) abandonedNodes(w Wait, calls []history.Call) string {
+	used := v.usedNodes()
+	for client := 1; client <= v.Clients; client++ {
+		failures := slices.DeleteFunc(slices.Clone(calls), func(c history.Call) bool {
+			return c.Client != client || c.Outcome != history.Refused || c.From < w.From || c.To > w.To
+		})
+		if len(failures) == 0 {
+			continue
+		}
+
+		span := history.Span{From: failures[0].From, To: failures[len(failures)-1].To}
+		asked := v.transcript.askedLocked(client, span)
+		abandoned := slices.DeleteFunc(slices.Clone(used), func(node int) bool {
+			return slices.Contains(asked, node) || v.isFaulty(node, span.From) || v.isFaulty(node, span.To)
+		})
+		if len(abandoned) > 0 && len(asked) < quorum.Majority(len(used)) {
+			return fmt.Sprintf(" %s no longer asked %s, which had no fault. A lock must reconnect after an error, and go on to the other nodes.",
+				history.Owner(client), nodeList(abandoned))
+		}
+	}
+	return ""
 }
 
 // earlierFaults returns a sentence about all faults before the violation, or "" if there were none.
@@ -123,7 +149,8 @@ func (v *violation) blameLeftovers(all []*leftover) (b Blockage, text string) {
 	}
 	b.Overextended = l.isOverextended(v.MaxTTL)
 	if b.Breach.Rule != rules.Expiry {
-		b.MissedDelete = !v.transcript.neverRollsBackLocked(l.set.label())
+		isPermanent := v.isBlockedBy(slices.DeleteFunc(slices.Clone(all), v.expiresInTime))
+		b.MissedDelete = !isPermanent && !v.transcript.neverRollsBackLocked(l.set.label())
 		b.LostReply = !v.isBlockedBy(slices.DeleteFunc(slices.Clone(all), v.lostNeededReply))
 	}
 	return b, " Leftover keys blocked the lock." + v.describeLeftovers(all)

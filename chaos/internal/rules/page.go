@@ -3,8 +3,10 @@ package rules
 import (
 	_ "embed"
 	"io"
+	"slices"
 
 	"github.com/quorumlock/redlock/chaos/internal/page"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
@@ -28,6 +30,11 @@ type Link struct {
 	Exit        int
 	Reason      string
 	Explanation string // of the first violation, if any
+}
+
+// HasFailure reports whether a run failed. An interrupted page can have failures too.
+func (p *Page) HasFailure() bool {
+	return slices.ContainsFunc(p.Runs, func(run Link) bool { return run.Exit == verdict.Fail })
 }
 
 // Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.

@@ -15,6 +15,9 @@ import (
 // maxValidity caps a validity, because a driver may report "forever" as the largest duration.
 const maxValidity = 365 * 24 * time.Hour
 
+// NoValidity is the text of the Failed event for a lock that a library has returned without any validity.
+const NoValidity = "the lock was granted with no validity left"
+
 // A hold is a lock that a client has acquired.
 //
 // For a library, the hold lasts as long as the validity that the library reports. A command reports
@@ -41,7 +44,7 @@ func (c *client) granted(lock driver.Lock, call int, asked time.Duration) *hold 
 		h.event.Fence = fencer.Fence()
 	}
 	if h.job, _ = lock.(*job); h.job == nil && !h.isGrantedInTime(asked) {
-		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: "the lock was granted with no validity left"})
+		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: NoValidity})
 		h.release()
 		return nil
 	}
