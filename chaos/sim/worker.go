@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -20,6 +21,9 @@ import (
 )
 
 // A Job is a series of simulation runs (schedules), with the seeds First, First+Stride and so on.
+//
+// If Write ends with a path separator, it names a folder for the runs that do not pass. The first ten
+// runs with each such verdict write their history to the file SEED.jsonl, creating the folder if needed.
 type Job struct {
 	Wire   bool       `json:"wire,omitempty"`   // use RunWire instead of Run
 	Plan   string     `json:"plan"`             // name of a plan in plan.Catalog
@@ -153,6 +157,8 @@ func (j *Job) run(t *testing.T) {
 		logging.Disable() // go-redis would log the effects of faults
 		runPlan = RunWire
 	}
+
+	failures := map[check.Verdict]int{}
 	for i := range j.Count {
 		seed := j.First + uint64(i)*max(j.Stride, 1)
 		p, err := j.plan(seed)
@@ -169,13 +175,29 @@ func (j *Job) run(t *testing.T) {
 		if j.Hash {
 			result.Hash = h.Hash()
 		}
-		emit(result)
-		if i == j.Count-1 && j.Write != "" {
-			if err := write(h, j.Write); err != nil {
-				t.Fatal(err)
-			}
+
+		switch folder, file := filepath.Split(j.Write); {
+		case file != "" && i == j.Count-1:
+			err = write(h, j.Write)
+		case file == "" && folder != "" && !result.Verdict.OK() && failures[result.Verdict] < maxKeptFailures:
+			failures[result.Verdict]++
+			err = writeFailure(h, folder)
 		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		emit(result)
 	}
+}
+
+// maxKeptFailures limits the histories that a job writes for each verdict, because every seed may fail.
+const maxKeptFailures = 10
+
+func writeFailure(h *history.History, folder string) error {
+	if err := os.MkdirAll(folder, 0o777); err != nil {
+		return err
+	}
+	return write(h, filepath.Join(folder, fmt.Sprintf("%d.jsonl", h.Seed)))
 }
 
 func write(h *history.History, path string) error {

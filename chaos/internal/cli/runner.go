@@ -113,9 +113,13 @@ func (r *runner) reported(h *history.History, judged *check.Report, o outcome) r
 	}
 }
 
-// printReplay prints why a run of a named plan did not pass, and the command that repeats it.
+// printReplay prints why a run of a named plan did not pass, and the command that repeats it. For a
+// simulated run, it also prints the path of the history.
 func (r *runner) printReplay(run result) {
 	r.say("Plan %s, seed %d: %s: %s", run.plan, run.seed, run.verdict.Label(), run.why)
+	if r.backend.isSimulated() {
+		fmt.Fprintln(r.out, "History:", r.failedHistory(run))
+	}
 	fmt.Fprintf(r.out, "Replay: %s -nodes %d -plan %s -seed %d\n", r.backend.commandLine(), r.nodes, run.plan, run.seed)
 	if r.backend.name == "wire" {
 		r.say("Reconnect backoff is not seeded, so reproducing this may take several runs.")

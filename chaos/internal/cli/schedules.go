@@ -117,6 +117,7 @@ func (m schedulesMode) explainWorst(ctx context.Context, worst *sim.Result) (out
 	m.printReplay(r)
 	o := r.outcome()
 	if worst.Verdict != check.Violation {
+		o.report = m.failedHistory(r)
 		return o, nil
 	}
 	path, err := shrink(ctx, m.backend.name, m.folder, &p, worst)

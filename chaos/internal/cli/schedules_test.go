@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -29,12 +32,52 @@ func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {
 	t.Log(out)
 }
 
+// violatingPlan returns a plan whose overlaps count as violations.
+func violatingPlan() plan.Plan {
+	maker, _ := plan.Named("restart-forget")
+	p := maker.Make(1, 3)
+	p.Class, p.Breaks = history.InModel, ""
+	return p
+}
+
+func TestTheFirstFailedSeedsKeepTheirHistories(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	r := &runner{console: console{out: &out}, backend: backend{name: "sim"}, nodes: 3, seed: 5, folder: t.TempDir()}
+
+	p, sum := violatingPlan(), newTally()
+	job := r.job(p.Name)
+	job.Data, job.Count, job.Hash = &p, 12, true
+	require.NoError(t, sim.Start(t.Context(), job, sum.add))
+	require.Len(t, sum.failed, 12)
+
+	r.printReplay(simulatedResult(p.Name, sum.worst))
+	path := filepath.Join(r.folder, "failed-restart-forget", "5.jsonl")
+	require.Contains(t, out.String(), "\nHistory: "+path+"\n")
+
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	h, err := history.Decode(bytes.NewReader(data))
+	require.NoError(t, err)
+	require.Equal(t, sum.worst.Hash, h.Hash(), "the history of the failed run itself")
+
+	kept, err := os.ReadDir(filepath.Dir(path))
+	require.NoError(t, err)
+	require.Len(t, kept, 10)
+}
+
+func TestSeedsThatPassWriteNothing(t *testing.T) {
+	t.Parallel()
+	folder := filepath.Join(t.TempDir(), "report")
+	status, out := chaos(t, "-backend", "sim", "-plan", "restart-forget", "-schedules", "3", "-out", folder)
+	require.Equal(t, exitPass, status, out)
+	require.NoDirExists(t, folder)
+}
+
 // The minimized plan must still reproduce the violation.
 func TestAViolationIsShrunk(t *testing.T) {
 	t.Parallel()
-	maker, _ := plan.Named("restart-forget")
-	p := maker.Make(1, 3)
-	p.Class, p.Breaks = history.InModel, "" // so that the plan's overlaps count as violations
+	p := violatingPlan()
 	job := sim.Job{Data: &p, First: 1, Count: 1}
 	var bad sim.Result
 	require.NoError(t, sim.Start(context.Background(), job, func(r sim.Result) { bad = r }))

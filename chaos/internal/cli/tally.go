@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
@@ -61,13 +62,29 @@ func (r *runner) runSeeds(ctx context.Context, t *tally, name string, count int)
 	workers := min(runtime.GOMAXPROCS(0), count)
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range workers {
-		job := sim.Job{
-			Wire: r.backend.name == "wire", Plan: name, Nodes: r.nodes, First: r.seed + uint64(i), Stride: uint64(workers),
-			Count: (count - i + workers - 1) / workers,
-		}
+		job := r.job(name)
+		job.First += uint64(i)
+		job.Stride = uint64(workers)
+		job.Count = (count - i + workers - 1) / workers
 		g.Go(func() error { return sim.Start(ctx, job, t.add) })
 	}
 	return g.Wait()
+}
+
+// job returns a job for the named plan that starts at -seed, and keeps the histories of its first failures.
+// A rerun of a seed may not fail again.
+func (r *runner) job(name string) sim.Job {
+	return sim.Job{
+		Wire: r.backend.name == "wire", Plan: name, Nodes: r.nodes, First: r.seed,
+		Write: r.failuresFolder(name) + string(filepath.Separator),
+	}
+}
+
+func (r *runner) failuresFolder(name string) string { return filepath.Join(r.folder, "failed-"+name) }
+
+// failedHistory returns the file in which a job has kept the history of a run that did not pass.
+func (r *runner) failedHistory(run result) string {
+	return filepath.Join(r.failuresFolder(run.plan), fmt.Sprintf("%d.jsonl", run.seed))
 }
 
 // enoughSchedules is the minimum number of schedules for the coverage check in [tally.missing].
