@@ -3,7 +3,7 @@
 # needs Python 3.10 and the package redis. Run this in the repository's top
 # directory:
 #
-#   go run ./chaos -scenario conformance -driver examples/redlock-driver.py
+#   go run ./chaos -scenario conformance -parallel 5 -driver examples/redlock-driver.py
 #
 # To test another library, keep serve and replace the class Lock.
 

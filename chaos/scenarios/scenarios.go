@@ -24,8 +24,8 @@ func Names() (names []string) {
 }
 
 // Conformance returns the names of the scenarios that test the rules of Redlock, which the chaos
-// command runs for "-scenario conformance". A correct Redlock passes all of them, in about four
-// minutes.
+// command runs for "-scenario conformance". A correct Redlock passes all of them. They take about four
+// minutes one by one, and mostly wait, so several can run at a time.
 func Conformance() []string {
 	return []string{
 		"crashed-holder", "late-requests", "split-brain", "holder-cut-off", "restarted-client",

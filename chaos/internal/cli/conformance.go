@@ -19,11 +19,12 @@ import (
 type conformanceMode struct{ *scenarioMode }
 
 func (m conformanceMode) run(ctx context.Context) (outcome, error) {
+	m.say("Checking %s against the rules of Redlock, on backend %s.\n", m.config.Name, m.config.Backend)
 	o, runErr := m.runEach(ctx, m.runBriefly)
 	if runErr == nil {
 		return m.reportRules(o)
 	}
-	if m.runs[0].result == nil { // there is nothing to report yet
+	if !slices.ContainsFunc(m.runs, func(r *scenarioRun) bool { return r.result != nil }) { // there is nothing to report yet
 		return o, runErr
 	}
 
@@ -35,16 +36,11 @@ func (m conformanceMode) run(ctx context.Context) (outcome, error) {
 
 // runBriefly runs the scenario with the given index, and prints its progress, its verdict and the
 // explanation of a failure.
-func (m conformanceMode) runBriefly(ctx context.Context, i int, folder string) (outcome, error) {
-	if i == 0 {
-		m.say("Checking %s against the rules of Redlock, on backend %s.\n", m.config.Name, m.config.Backend)
-	}
-
-	r := &m.runs[i]
-	expected := r.resolved.Duration + r.resolved.TTL*5/4 // the expiry check extends a lock once
+func (m conformanceMode) runBriefly(ctx context.Context, i int) (outcome, error) {
+	r := m.runs[i]
 	fmt.Fprintln(m.out, words.Paragraph("", fmt.Sprintf("[%d/%d] %s, about %s. %s",
-		i+1, len(m.runs), r.name, words.Length(expected.Round(time.Second)), words.Clean(r.resolved.Description))))
-	o, err := m.runOne(ctx, r, folder, io.Discard)
+		i+1, len(m.runs), r.name, words.Length(r.usualLength().Round(time.Second)), words.Clean(r.resolved.Description))))
+	o, err := m.runOne(ctx, r, io.Discard)
 	if err != nil {
 		return o, err
 	}

@@ -70,12 +70,14 @@ func TestACommandSkipsTheScenariosOfTheValidity(t *testing.T) {
 func TestConformanceEndsEarlyIfTheLockIsNeverGranted(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
-	status, out := chaos(t, "-scenario", "conformance", "-command", "false", "-ttl", "100ms", "-out", folder)
-	require.Equal(t, exitInconclusive, status, out)
-	require.Contains(t, out, "INCONCLUSIVE: the lock was never granted")
-	require.NotContains(t, out, "[2/")
+	for _, parallel := range []string{"1", "2"} {
+		status, out := chaos(t, "-scenario", "conformance", "-command", "false", "-ttl", "100ms", "-parallel", parallel, "-out", folder)
+		require.Equal(t, exitInconclusive, status, out)
+		require.Contains(t, out, "INCONCLUSIVE: the lock was never granted")
+		require.NotContains(t, out, "[2/")
+	}
 
-	status, out = chaos(t, "-scenario", "two-down", "-out", folder)
+	status, out := chaos(t, "-scenario", "two-down", "-out", folder)
 	require.Equal(t, exitCannotRun, status, out)
 	require.Contains(t, out, "it has the reports of several runs")
 }
@@ -93,7 +95,7 @@ func reportConformance(t *testing.T, status int, checks ...check.Outcome) (o out
 	m.out = &text
 	checks = append(checks, check.Outcome{Name: "activity", Status: check.Passed})
 	for i := range m.runs {
-		m.runs[i].result = &harness.Result{Checks: checks, History: &history.History{Events: []history.Event{{Kind: history.Extended}}}}
+		m.runs[i].result = &harness.Result{Summary: report.Summary{Exit: status}, Checks: checks, History: &history.History{Events: []history.Event{{Kind: history.Extended}}}}
 	}
 	o, err = m.reportRules(outcome{status: status, reason: "the scenarios' results", report: folder})
 	require.NoError(t, err)
@@ -109,10 +111,12 @@ func TestAConformanceRunEndsWithARowForEachRule(t *testing.T) {
 	require.Equal(t, "5 of 6 rules passed, 1 not tested", o.reason)
 	require.Regexp(t, `Validity is TTL - elapsed - drift +NOT TESTED +in slow-replies: a command reports no validity`, out)
 	require.Contains(t, page, "a command reports no validity")
+	require.NotContains(t, page, "Fix what failed")
 	require.Len(t, o.cases, 6)
 	require.Equal(t, "a command reports no validity", o.cases[2].skipped)
 
-	o, _, _ = reportConformance(t, exitFail, rules.Breach{Rule: rules.Rollback, Evidence: "A key stayed."}.Outcome())
+	o, _, page = reportConformance(t, exitFail, rules.Breach{Rule: rules.Rollback, Evidence: "A key stayed."}.Outcome())
+	require.Contains(t, page, "Fix what failed")
 	require.Contains(t, o.line(), `FAIL: the lock breaks the rule "A failed attempt is released everywhere". Report:`)
 
 	o, _, page = reportConformance(t, exitCannotRun, rules.Breach{Rule: rules.Rollback, Evidence: "A key stayed."}.Outcome())
@@ -128,7 +132,7 @@ func TestSoakOurClientAndRedlockRunFollowTheRules(t *testing.T) {
 	soak.Only(t)
 	for want, args := range map[string][]string{
 		"PASS: 6 of 6 rules passed":               nil,
-		"PASS: 5 of 6 rules passed, 1 not tested": {"-command", buildCLI(t) + " run job-1"},
+		"PASS: 5 of 6 rules passed, 1 not tested": {"-command", buildCLI(t) + " run job-1", "-parallel", "5"},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

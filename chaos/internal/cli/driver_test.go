@@ -59,7 +59,7 @@ func TestSoakTheExampleDriverFollowsTheRules(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			status, out := command(t, "-scenario", "conformance", "-driver", exampleDriver(t, edits...), "-out", t.TempDir())
+			status, out := command(t, "-scenario", "conformance", "-driver", exampleDriver(t, edits...), "-parallel", "5", "-out", t.TempDir())
 			requirePass(t, status, out)
 			require.Contains(t, out, want)
 		})

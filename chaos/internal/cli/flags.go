@@ -39,6 +39,7 @@ type flags struct {
 
 	// Only for -scenario.
 	ttl        time.Duration
+	parallel   int // 0 selects the default
 	check      bool
 	skipExpiry bool
 
@@ -87,6 +88,8 @@ func parse(args []string, c console) (*flags, error) {
 		"\"conformance\" checks the rules of Redlock, and gives a result for each rule;\n"+
 		"\"all\" stands for five scenarios that any safe lock passes, even on one node")
 	set.Var(duration.Flag(&f.ttl), "ttl", "with -scenario: the lock's `TTL`; a shipped scenario's times change in proportion\n(default: the scenario's; a shipped scenario is scaled to fit a slow lock)")
+	set.IntVar(&f.parallel, "parallel", 0, "with -scenario: run this `number` of scenarios at a time; not with -backend urls\n"+
+		"(default: 5 for conformance with our client on -backend embedded, otherwise 1)")
 	set.BoolVar(&f.check, "check", false, "with -scenario: check the scenario and print it with its defaults, without running it")
 	set.BoolVar(&f.skipExpiry, "skip-expiry", false, "with -scenario: skip the expiry check, for a lock that has no TTL")
 	set.StringVar(&f.command, "command", "", "with -scenario: test this shell `command` instead of the Go client; like flock,\nit must lock, run its remaining arguments and unlock; see docs/chaos.md")
@@ -139,7 +142,7 @@ func (f *flags) selectMode() (mode, error) {
 		return nil, err
 	}
 	switch {
-	case len(f.givenAmong("scenario", "command", "driver", "ttl", "check", "skip-expiry")) > 0:
+	case len(f.givenAmong("scenario", "command", "driver", "ttl", "parallel", "check", "skip-expiry")) > 0:
 		return newScenarioMode(f)
 	case f.plan == quietPlan:
 		return newQuietMode(f)

@@ -23,24 +23,30 @@ import (
 // redlock client.
 type scenarioMode struct {
 	*flags
-	config harness.Config // shared by all scenarios; Scenario and Report are set for each run
+	config harness.Config // shared by all scenarios; Scenario, Report and Log are set for each run
 
 	// Set by load.
-	runs    []scenarioRun
+	runs    []*scenarioRun
 	skipped []testCase // scenarios of a set that cannot run, or would test nothing
 	sets    []string   // the names of the sets in -scenario
+
+	pool *pool // nil unless several scenarios run at a time
 }
 
 // A scenarioRun is a scenario that has been checked, with the flags applied.
 type scenarioRun struct {
 	file     string // a file path, or the name of a shipped scenario
-	name     string // the name of the report folder and the test case
+	name     string // the name of the test case
+	folder   string // the path of the report
 	scenario harness.Scenario
 	resolved harness.Scenario // the scenario with its defaults filled in
 	plan     *plan.Plan
 
 	result *harness.Result // nil until the scenario has run
 }
+
+// usualLength returns about how long the scenario takes. Its expiry check extends a lock once.
+func (r *scenarioRun) usualLength() time.Duration { return r.resolved.Duration + r.resolved.TTL*5/4 }
 
 func newScenarioMode(f *flags) (mode, error) {
 	b := &f.backend
@@ -58,12 +64,16 @@ func newScenarioMode(f *flags) (mode, error) {
 		return nil, errors.New("-command and -driver are mutually exclusive")
 	case f.given["driver"] && strings.TrimSpace(f.driver) == "":
 		return nil, errors.New("-driver is empty")
+	case f.given["parallel"] && f.parallel < 1:
+		return nil, fmt.Errorf("-parallel %d, want 1 or more", f.parallel)
+	case f.parallel > 1 && b.name == "urls":
+		return nil, fmt.Errorf("-parallel %d with -backend urls, want 1, because the scenarios would share your servers", f.parallel)
 	case f.check && f.junit != "":
 		return nil, errors.New("-check runs nothing, so -junit would have no results")
 	}
 	m := &scenarioMode{flags: f, config: harness.Config{
 		Driver: harness.Redlock(nil), Name: "redlock", Seed: f.seed, Backend: b.name, Servers: b.servers(),
-		SkipExpiry: f.skipExpiry, Log: f.out,
+		SkipExpiry: f.skipExpiry,
 	}}
 	if f.given["command"] {
 		m.config.Driver, m.config.Name = harness.Command(f.command), words.Shortened(words.Clean(f.command), 60)
@@ -126,13 +136,15 @@ func (m *scenarioMode) add(file string) error {
 	if m.given["duration"] {
 		s.Duration = m.duration
 	}
-	r := scenarioRun{name: words.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
-	switch i := slices.IndexFunc(m.runs, func(other scenarioRun) bool { return other.name == r.name }); {
+	r := &scenarioRun{name: words.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
+	switch i := slices.IndexFunc(m.runs, func(other *scenarioRun) bool { return other.name == r.name }); {
 	case i >= 0 && m.runs[i].file == file: // listed twice, as in "all,partition"
 		return nil
 	case i >= 0:
 		return fmt.Errorf("-scenario has two scenarios named %s, and their reports would share a folder", r.name)
 	}
+
+	r.folder = filepath.Join(m.folder, r.name)
 	config := m.config
 	config.Scenario = s
 	if r.resolved, r.plan, err = harness.Resolve(config); err != nil {
@@ -160,13 +172,13 @@ func (m *scenarioMode) run(ctx context.Context) (outcome, error) {
 	case len(m.sets) > 0 || len(m.runs) > 1:
 		return m.runList(ctx)
 	}
-	return m.runVerbosely(ctx, 0, m.reportPath(m.runs[0].name))
+	m.runs[0].folder = m.reportPath(m.runs[0].name)
+	return m.runVerbosely(ctx, 0)
 }
 
 // print prints each scenario as a YAML document, followed by its schedule as comments.
 func (m *scenarioMode) print() error {
-	for i := range m.runs {
-		r := &m.runs[i]
+	for _, r := range m.runs {
 		fmt.Fprintln(m.out, "---")
 		if err := strict.Encode(m.out, &r.resolved); err != nil {
 			return err
@@ -196,10 +208,10 @@ func describeStep(s *plan.Step) string {
 }
 
 // runVerbosely runs the scenario with the given index, and prints its description and all its tables.
-func (m *scenarioMode) runVerbosely(ctx context.Context, i int, folder string) (outcome, error) {
-	r := &m.runs[i]
+func (m *scenarioMode) runVerbosely(ctx context.Context, i int) (outcome, error) {
+	r := m.runs[i]
 	m.introduce(r)
-	return m.runOne(ctx, r, folder, m.out)
+	return m.runOne(ctx, r, m.out)
 }
 
 // introduce says which scenario is about to run.
@@ -210,17 +222,41 @@ func (m *scenarioMode) introduce(r *scenarioRun) {
 	}
 }
 
-// runOne runs a scenario and writes its tables to w. The outcome has one test case, even with an error.
-func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string, w io.Writer) (outcome, error) {
-	config, start := m.config, time.Now()
-	config.Scenario, config.Report = r.scenario, folder
-	result, err := harness.Run(ctx, config)
-	if err != nil {
-		return outcome{cases: []testCase{{name: r.name, status: exitCannotRun, reason: err.Error()}}}, err
+// An execution is what the harness has returned for a scenario.
+type execution struct {
+	result *harness.Result
+	err    error
+	took   time.Duration
+}
+
+// execute is the [executor] that calls the harness. It is safe for concurrent use.
+func (m *scenarioMode) execute(ctx context.Context, r *scenarioRun, log io.Writer) execution {
+	if err := ctx.Err(); err != nil { // the harness would start the nodes first
+		return execution{err: err}
 	}
+
+	config, start := m.config, time.Now()
+	config.Scenario, config.Report, config.Log = r.scenario, r.folder, log
+	result, err := harness.Run(ctx, config)
+	return execution{result: result, err: err, took: time.Since(start)}
+}
+
+// runOne runs a scenario, or waits until the pool has run it, and writes its tables to w. The outcome has
+// one test case, even with an error.
+func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, w io.Writer) (outcome, error) {
+	var e execution
+	if m.pool != nil {
+		e = m.pool.wait(r, m.console)
+	} else {
+		e = m.execute(ctx, r, m.out)
+	}
+	if e.err != nil {
+		return outcome{cases: []testCase{{name: r.name, status: exitCannotRun, reason: e.err.Error()}}}, e.err
+	}
+	result := e.result
 	r.result = result
 
-	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: folder}
+	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: r.folder}
 	if result.Verdict == harness.Inconclusive {
 		o.reason, _, _ = strings.Cut(o.reason, "; ")
 		o.advice = "see above"
@@ -230,8 +266,8 @@ func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string
 	}
 	var text strings.Builder
 	fmt.Fprintln(w)
-	err = result.Summary.WriteText(io.MultiWriter(w, &text))
-	o.cases = []testCase{{name: r.name, status: o.status, reason: result.Reason, output: text.String() + "Report: " + folder, took: time.Since(start)}}
+	err := result.Summary.WriteText(io.MultiWriter(w, &text))
+	o.cases = []testCase{{name: r.name, status: o.status, reason: result.Reason, output: text.String() + "Report: " + r.folder, took: e.took}}
 	return o, err
 }
 

@@ -39,6 +39,10 @@ func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 		"-scenario absent.yaml":            "neither a file nor a shipped scenario",
 		"-scenario partition -duration 5s": "faults[1].for: got 2s, want 1ms to 1s",
 
+		"-parallel 2":               "add -scenario with a file or a name",
+		"-scenario all -parallel 0": "-parallel 0, want 1 or more",
+		"-scenario all -parallel 2 -backend urls -urls " + forbiddenURLs(t, 3): "the scenarios would share your servers",
+
 		"-scenario partition -command true -driver true":        "mutually exclusive",
 		"-scenario partition -driver=":                          "-driver is empty",
 		"-scenario partition -driver php a.php":                 "put the command in quotes",
@@ -250,6 +254,6 @@ func TestTheAdvisedTTLComesWithADurationIfTheUserSetOne(t *testing.T) {
 		require.NoError(t, err)
 		m := mode.(*scenarioMode)
 		require.NoError(t, m.load())
-		require.Equal(t, want, m.ttlAdvice(&m.runs[0], result))
+		require.Equal(t, want, m.ttlAdvice(m.runs[0], result))
 	}
 }

@@ -1,19 +1,14 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // The names that stand for several shipped scenarios in -scenario.
@@ -92,92 +87,4 @@ func (m *scenarioMode) reasonToSkipSets(first *scenarioRun) string {
 		return "the lock was never granted in " + first.name
 	}
 	return ""
-}
-
-// runList runs the scenarios with their full output, and writes an index page for all of them.
-func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
-	o, err := m.runEach(ctx, m.runVerbosely)
-	if err != nil {
-		return o, err
-	}
-
-	var sections []report.Section
-	var lines []string
-	for _, c := range o.cases {
-		if c.skipped == "" {
-			sections = append(sections, report.Section{Title: c.name, Folder: c.name})
-			lines = append(lines, c.String())
-		}
-	}
-	m.printDetails(lines)
-
-	reason := o.explanation()
-	if slices.Contains(m.sets, setAll) {
-		const pointer = "These scenarios test only some rules of Redlock. To check each rule, run -scenario conformance."
-		m.say("\n%s", pointer)
-		reason += ". " + pointer
-	}
-	return o, report.WriteIndex(m.folder, o.status, reason, sections)
-}
-
-// A scenarioRunner runs the scenario with index i, and writes its report to the folder.
-type scenarioRunner func(ctx context.Context, i int, folder string) (outcome, error)
-
-// runEach runs the scenarios in order, and returns the worst outcome with a test case for each
-// scenario. It stops at the first scenario that cannot run, unless the backend lacks a fault of a
-// scenario in a set.
-func (m *scenarioMode) runEach(ctx context.Context, runScenario scenarioRunner) (outcome, error) {
-	// This page replaces that of an earlier run, and remains if the run is interrupted.
-	if err := report.WriteIndex(m.folder, exitCannotRun, unfinished, nil); err != nil {
-		return outcome{}, err
-	}
-
-	var (
-		worst    outcome
-		finished int
-		whySkip  string
-		names    = map[int][]string{} // scenario names, by exit status
-		cases    = slices.Clone(m.skipped)
-	)
-	for i := range m.runs {
-		r := &m.runs[i]
-		if whySkip != "" && m.isInSet(r) {
-			skipped := skippedScenario(r.name, whySkip)
-			m.skipped = append(m.skipped, skipped)
-			cases = append(cases, skipped)
-			continue
-		}
-
-		o, err := runScenario(ctx, i, filepath.Join(m.folder, r.name))
-		if errors.Is(err, cluster.ErrCannot) && m.isInSet(r) { // such as a clock fault without a C compiler
-			skipped := skippedScenario(r.name, err.Error())
-			m.say("Skipping %s\n", skipped.skipped)
-			m.skipped, cases = append(m.skipped, skipped), append(cases, skipped)
-			continue
-		}
-		if cases = append(cases, o.cases...); err != nil {
-			return outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}, err
-		}
-		if i == 0 {
-			whySkip = m.reasonToSkipSets(r)
-		}
-
-		fmt.Fprintln(m.out)
-		worst = worst.worse(o)
-		names[o.status] = append(names[o.status], r.name)
-		finished++
-	}
-
-	worst.report, worst.cases = m.folder, cases
-	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(finished, "scenario"))
-	if len(m.skipped) > 0 {
-		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
-	}
-	if worst.status != exitPass {
-		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
-	}
-	if whySkip != "" {
-		worst.reason = whySkip
-	}
-	return worst, nil
 }
