@@ -269,13 +269,16 @@ func TestSoakAShortAttackOnUserSuppliedMasters(t *testing.T) {
 	requirePass(t, status, out)
 	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
 	require.Contains(t, out, "Plan client-slow, seed 1 (assumption broken): expected violation\n")
+
+	queueGrants := 0
 	for i, s := range servers {
 		require.Greater(t, used[i].scripted["get"], 100, "%v was used", s)
-		require.Positive(t, used[i].scripted["publish"], "%v handed locks to waiters", s)
+		queueGrants += used[i].scripted["publish"]
 		for _, key := range master(t, s).Keys(t.Context(), "*").Val() {
 			require.True(t, key == "job-1" || strings.HasSuffix(key, " (waiting)"), "%s is left", key)
 		}
 	}
+	require.Positive(t, queueGrants, "the waiters of a name queue on only one server at a time, but some server must wake them")
 }
 
 func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
