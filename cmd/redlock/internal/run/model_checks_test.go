@@ -193,7 +193,7 @@ func (m *modelChecker) checkStart(r *modelRun) {
 		m.failf(c, r.id, "ran a period that it had not selected, or had already run")
 		return
 	}
-	p, from := c.periods[i], modelLatest(r.acquired, r.began.Add(-modelMoment)) // the last read cannot have started before this time
+	p := c.periods[i]
 	if r.began.Before(p.Start) || i == len(c.periods)-1 && r.began.Before(c.notBefore) {
 		m.failf(c, r.id, "started too early, by %v", c.notBefore.Sub(r.began))
 	}
@@ -201,9 +201,10 @@ func (m *modelChecker) checkStart(r *modelRun) {
 		m.failf(c, r.id, "started after the call was interrupted")
 	}
 
-	// A second run is allowed only if every node with a copy has lost it or is unreachable. Expiry
-	// counts as a loss only for -keep, and for a backfill of a period that was too old at the call.
-	mayExpire, steady := c.keepOnly || c.id != "" && m.tooOld(p, c.began), m.steady(from, r.began)
+	// A second run is allowed only if every node with a copy has lost it, or is unreachable when the
+	// holder reads the record. Expiry counts as a loss only for -keep, and for a backfill of a period
+	// that was too old at the call.
+	mayExpire, steady := c.keepOnly || c.id != "" && m.tooOld(p, c.began), m.steady(r.reading())
 	for _, k := range m.copies[r.id] {
 		expired := k.expires.Before(r.began.Add(time.Second))
 		if k.stored.Before(r.acquired) && slices.Contains(steady, k.node) && !m.lost(k.node, r.id, k.stored, r.began) && (!mayExpire || !expired && !k.late) {
