@@ -149,6 +149,23 @@ func TestALockThatTakesSixSecondsToStartNeverFails(t *testing.T) {
 	}
 }
 
+// Each attempt waits for the hung node twice, and keeps its keys during the first wait. The clients start
+// one after another, so that each finds one node free and the other taken. Only random pauses of the harness,
+// which makes the retries, can end that pattern.
+func TestTheHarnessDoesNotRetryACorrectLockIntoALivelock(t *testing.T) {
+	s := harness.Scenario{Nodes: 3, Require: "grants", MinGrants: 2, Duration: 16 * time.Second, Faults: []harness.Fault{
+		{Name: "pause", For: 15 * time.Second, Nodes: "1"},
+		{Name: "reset", For: 200 * ms, Nodes: "3", Clients: "1"},
+		{Name: "pause-client", For: 333 * ms, Clients: "2"},
+		{Name: "pause-client", For: 667 * ms, Clients: "3"},
+	}}
+	lock := textbook{mistake: noMistake, nodeTimeout: 500 * ms, simulated: true}
+	for seed := range uint64(4) {
+		o := required(t, simulate(t, harness.Config{Scenario: s, Driver: lock.driver, Seed: seed}))
+		assert.Equal(t, check.Passed, o.Status, "seed %d: %s", seed, o.Detail)
+	}
+}
+
 func TestAHolderMustSurviveAFailedExtension(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: shipped(t, "short-resets"), Driver: flaws{}.driver})
 	assert.Equal(t, "no violation", r.Reason)

@@ -96,11 +96,25 @@ func (c *client) work() {
 		if c.waitWhilePaused(); c.over.Load() {
 			return
 		}
+
+		start := c.Log.Now()
 		if h := c.acquire(dice.ForText("wait").Chance(0.5), c.Recovery); h != nil {
 			h.use(dice.ForText("hold").In(traffic.Hold.Ends()), dice.ForText("extend").Chance(0.25))
+			continue
+		}
+
+		// Slow attempts keep their keys for long. If their retries had less jitter than that, the clients of
+		// a correct lock could split the nodes again and again.
+		limit := min(c.Log.Now()-start, MaxBackoff(c.Recovery))
+		if inject.Sleep(c.ctx, dice.ForText("backoff").In(0, limit)) != nil {
+			return
 		}
 	}
 }
+
+// MaxBackoff returns the longest pause that a client adds after a failed call. It is small compared with
+// the recovery time, so that it cannot make a lock miss that limit.
+func MaxBackoff(recovery time.Duration) time.Duration { return recovery / 16 }
 
 // acquire makes one call, which waits for the lock if wait is set and the locker supports waiting.
 // It returns nil if the call fails.
