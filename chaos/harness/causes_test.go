@@ -40,6 +40,7 @@ func TestAShortStallDoesNotExcuseAKeyThatTheWaitersRenew(t *testing.T) {
 	r := simulateOnBusyMachine(t, harness.Config{Scenario: s, Driver: lock.driver, Seed: 1})
 	assert.Equal(t, harness.Fail, r.Verdict, r.Reason)
 	assert.Contains(t, r.Reason, "no grant within 2 s")
+	assert.Contains(t, r.Summary.Explanation.Text, "Commands without that value kept resetting the TTL")
 }
 
 func TestAShortStallExcusesAKeyThatExpiresWithItsTTL(t *testing.T) {
@@ -50,6 +51,7 @@ func TestAShortStallExcusesAKeyThatExpiresWithItsTTL(t *testing.T) {
 	r := simulateOnBusyMachine(t, harness.Config{Scenario: s, Driver: lock.driver, Seed: 1})
 	assert.Equal(t, harness.Inconclusive, r.Verdict, r.Reason)
 	assert.Contains(t, r.Reason, "the machine stalled for 21 ms; no grant within")
+	assert.NotContains(t, r.Summary.Explanation.Text, "resetting")
 }
 
 func TestTheExplanationNamesTheNodesToWhichALockDidNotReconnect(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/report"
 )
 
 // Simulate is like Run, but its nodes work in a synctest bubble. Drivers reach them with [Dialer].
@@ -33,7 +34,8 @@ func SimulateWithStalls(ctx context.Context, config Config, stalls ...history.Sp
 
 	c.setup.Log.Add(history.Event{Kind: history.End})
 	rec.Events, rec.stalls = c.setup.Log.Events(), stalls
-	result, _ := c.judge(rec, &config)
+	result, input := c.judge(rec, &config)
+	result.Summary = report.Summarize(input)
 	return result, nil
 }
 

@@ -96,7 +96,7 @@ func (m *scenarioMode) runEach(ctx context.Context, runScenario scenarioRunner) 
 		}
 		if cases = append(cases, o.cases...); err != nil {
 			cases = append(cases, m.reportFinished(ctx, runScenario, i+1)...)
-			return outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}, err
+			return outcome{status: exitCannotRun, reason: unfinished, report: m.folder, cases: cases}, fmt.Errorf("scenario %s: %w", r.name, err)
 		}
 		if i == 0 {
 			whySkip = m.reasonToSkipSets(r)

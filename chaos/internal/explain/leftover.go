@@ -65,6 +65,7 @@ type leftover struct {
 	followed  []*command    // the last command with the value, for each node that got one after storing it
 	isCutOff  bool          // the harness cancelled the call while it was still waiting for that attempt
 	unheard   bool          // no reply to the commands that stored the value reached the client
+	isRenewed bool          // its expiry moved between two inspections
 }
 
 // leftovers returns the leftovers of the last inspection during the wait that found any, starting with
@@ -93,6 +94,7 @@ func (v *violation) leftovers(wait Wait) (all []*leftover) {
 			// A value that no client sent, such as a counter, is not a lock.
 			if v.trace(l); l.set != nil && l.set.sent <= in.at-minAge {
 				l.isCutOff = v.isCutOff(l, wait.Recovery)
+				l.isRenewed = v.isRenewed(l)
 				all = append(all, l)
 			}
 		}
@@ -151,6 +153,19 @@ func (v *violation) isCutOff(l *leftover, timeout time.Duration) bool {
 	}
 	rest := history.Span{From: v.origin(l).To, To: l.call.To}
 	return len(v.transcript.askedLocked(l.call.Client, rest)) == 0
+}
+
+// isRenewed reports whether an earlier inspection found the leftover with a much earlier expiry.
+func (v *violation) isRenewed(l *leftover) bool {
+	for _, in := range v.transcript.inspections {
+		for _, key := range in.keys {
+			isSame := key.node == l.node && key.name == l.name && key.value == l.value
+			if isSame && in.at+key.ttl+v.MaxTTL/2 < l.found+l.ttl {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // lastCommand returns the last command with the leftover's value that one of its nodes got after
@@ -300,6 +315,8 @@ func (l *leftover) describe(ttl time.Duration) string {
 		return text + "."
 	case l.isOverextended(ttl):
 		return text + fmt.Sprintf(", and then sent %q. %s", l.extension, outlasts)
+	case last == nil && l.isRenewed:
+		return text + ". Commands without that value kept resetting the TTL. A failed attempt must not change the holder's key."
 	case last == nil && !l.isOfFailedCall() && l.found-l.set.at+l.ttl > ttl*3/2:
 		return text + ". " + outlasts
 	case last != nil:
