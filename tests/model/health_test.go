@@ -35,6 +35,29 @@ func (m *lockModel) setRestarted(i int) {
 	m.unreachableUntil[i] = max(m.unreachableUntil[i], m.log.now()) // a restart breaks the connections
 }
 
+// A modelContact identifies a client's connection to a node.
+type modelContact struct {
+	owner string
+	node  int
+}
+
+// noteContact records that a request of p reaches node i now.
+func (m *lockModel) noteContact(p *modelProcess, i int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	contact := modelContact{owner: p.name, node: i}
+	if m.contactedAt[contact] < m.failedUntil[i] {
+		m.contactedAt[contact] = m.log.now()
+	}
+}
+
+// wasUnseenLocked reports whether node i has failed, and no request of p reached it between its
+// recovery and the given time.
+func (m *lockModel) wasUnseenLocked(p *modelProcess, i int, at time.Duration) bool {
+	contactedAt := m.contactedAt[modelContact{owner: p.name, node: i}]
+	return m.failedUntil[i] > 0 && (contactedAt < m.failedUntil[i] || contactedAt > at)
+}
+
 // healthyNodes returns how many nodes could vote for p without interruption since start. A fault
 // counts until the requests that it affected have timed out, and a paused process reads no reply
 // in time.

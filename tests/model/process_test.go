@@ -42,7 +42,7 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	}
 	links := make([]node.Node, s.nodes)
 	for i, n := range w.nodes {
-		links[i] = &modelLink{UptimeReporter: n.Conn().(node.UptimeReporter), process: p, latency: p.rand.between(modelLatency/20, modelLatency)}
+		links[i] = &modelLink{UptimeReporter: n.Conn().(node.UptimeReporter), process: p, index: i, latency: p.rand.between(modelLatency/20, modelLatency)}
 	}
 
 	opts := &redlock.Options{
@@ -117,6 +117,7 @@ func modelIsHandoff(c *node.Command) bool { return c.Op == node.OpSwap && c.Old 
 type modelLink struct {
 	node.UptimeReporter
 	process *modelProcess
+	index   int // of the node
 	latency time.Duration
 
 	mu   sync.Mutex
@@ -137,6 +138,7 @@ func (l *modelLink) Send(r *node.Request) {
 		if previous != nil {
 			<-previous
 		}
+		m.noteContact(l.process, l.index)
 		m.sample()
 		l.UptimeReporter.Send(r)
 		m.sample()

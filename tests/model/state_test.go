@@ -33,13 +33,15 @@ type lockModel struct {
 
 	storedAt    map[modelCopy]time.Duration // when a node was last seen with a value; guarded by mu
 	extendedAt  map[string]time.Duration    // by token: when an extension was last sent; guarded by mu
+	raisedAt    map[string]time.Duration    // by token: when an attempt last set the TTL of its own queue grant; guarded by mu
 	failedUntil []time.Duration             // by node: until when it counts as failing; guarded by mu
 
-	processes        map[string]*modelProcess // by owner; guarded by mu
-	deleted          map[string]bool          // by token: a delete was sent to some node; guarded by mu
-	polledAt         map[string]time.Duration // by token: when a poll was last sent; guarded by mu
-	youngUntil       []time.Duration          // by node: until when the restart guard bars it; guarded by mu
-	unreachableUntil []time.Duration          // by node: until when it fails to execute requests; guarded by mu
+	processes        map[string]*modelProcess       // by owner; guarded by mu
+	deleted          map[string]bool                // by token: a delete was sent to some node; guarded by mu
+	polledAt         map[string]time.Duration       // by token: when a poll was last sent; guarded by mu
+	youngUntil       []time.Duration                // by node: until when the restart guard bars it; guarded by mu
+	unreachableUntil []time.Duration                // by node: until when it fails to execute requests; guarded by mu
+	contactedAt      map[modelContact]time.Duration // when the first request after a recovery arrived; guarded by mu
 
 	delayed   map[*modelCall]bool              // the running calls that Trace.Delayed has reported; guarded by mu
 	delayedAt map[modelContender]time.Duration // when a delayed call last ended or confirmed its votes; guarded by mu
@@ -79,10 +81,11 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		scenario: s, log: log, nodes: nodes,
 		holds: map[string]*modelHold{}, latest: map[string]*modelHold{}, routes: map[string]string{}, closed: map[string]bool{},
 		storedAt: map[modelCopy]time.Duration{}, failedUntil: make([]time.Duration, len(nodes)),
-		extendedAt: map[string]time.Duration{}, erased: map[string]bool{},
+		extendedAt: map[string]time.Duration{}, raisedAt: map[string]time.Duration{}, erased: map[string]bool{},
 		processes: map[string]*modelProcess{}, deleted: map[string]bool{}, polledAt: map[string]time.Duration{},
 		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
-		delayed: map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
+		contactedAt: map[modelContact]time.Duration{},
+		delayed:     map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
 	}
 }
 
@@ -104,8 +107,8 @@ func (m *lockModel) trace() *redlock.Trace {
 	}
 }
 
-// sent notes whether a token is part of a local handoff, waits in a node's queue, is extended or is
-// deleted.
+// sent notes whether a token is part of a local handoff, waits in a node's queue, uses a queue grant,
+// is extended or is deleted.
 func (m *lockModel) sent(p *modelProcess, c *node.Command) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -115,6 +118,8 @@ func (m *lockModel) sent(p *modelProcess, c *node.Command) {
 	case c.Op == node.OpQueue:
 		m.routes[modelToken(c.Value)] = "queue grant"
 		m.polledAt[modelToken(c.Value)] = m.log.now()
+	case c.Op == node.OpSwap:
+		m.raisedAt[modelToken(c.Value)] = m.log.now()
 	case c.Op == node.OpExtend:
 		m.extendedAt[modelToken(c.Value)] = m.log.now()
 		m.noteConfirmationLocked(p, c)

@@ -123,8 +123,8 @@ func (m *lockModel) plant(name string, nodes []int, r modelRand) {
 }
 
 // checkSkip checks that an ErrHeld is justified. During the call, the owner that it names must have
-// had a lock, an attempt that the loss guard delayed, a marker, or a value on a quorum. A client
-// cannot distinguish the last case from a live holder.
+// had a lock, an attempt that the loss guard delayed, a marker, an attempt that seemed to extend its
+// key, or a value on a quorum. A client cannot distinguish the last two cases from a live holder.
 func (m *lockModel) checkSkip(call *modelCall, err error) {
 	var q *redlock.QuorumError
 	if !errors.As(err, &q) || !errors.Is(err, redlock.ErrHeld) || !call.skipHeld && (!call.try || q.Unconfirmed) {
@@ -144,12 +144,23 @@ func (m *lockModel) checkSkip(call *modelCall, err error) {
 		h := m.holds[token]
 		live := h != nil && (h.ended == nil || h.endedAt >= call.began)
 		delayed := h == nil && m.scenario.guards && m.extendedAt[token] > call.began
+		stalled := h == nil && m.seemedExtendedLocked(token, call, q)
 		named := slices.ContainsFunc(q.Nodes, func(n redlock.NodeResult) bool { return n.Holder == owner })
-		if named && (live || delayed || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
+		if named && (live || delayed || stalled || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
 			return
 		}
 	}
 	m.log.failf("true skip", "%s: %v returned %+v, but the nodes stored only %v", call.caller, call, err, copies)
+}
+
+// seemedExtendedLocked reports whether call, which returned q, may have mistaken the attempt of token
+// for a holder that extends its key. An attempt raises the TTL of its queue grant. If it then stalls,
+// the node shows the same as for a holder that crashes after an extension. SkipHeld waits NodeTimeout
+// for the attempt's rollback, unless the call runs out of time.
+func (m *lockModel) seemedExtendedLocked(token string, call *modelCall, q *redlock.QuorumError) bool {
+	raisedAt := m.raisedAt[token]
+	waited := m.log.now()-raisedAt >= modelNodeTimeout || modelRanOutOfTime(q)
+	return call.skipHeld && raisedAt > call.began && waited
 }
 
 // checkLossReported checks err, the result of an operation on h that began at start. It must
