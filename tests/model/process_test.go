@@ -24,12 +24,12 @@ type modelProcess struct {
 	world *modelWorld
 	wall  time.Duration // offset of the wall clock, which forces second fencing rounds
 
-	closing      atomic.Bool // set before Shutdown or Close is called
-	shuttingDown atomic.Bool // set before Shutdown is called
+	closing atomic.Bool // set before Shutdown or Close is called
 
-	mu       sync.Mutex
-	rand     modelRand     // guarded by mu
-	resumeAt time.Duration // guarded by mu
+	mu         sync.Mutex
+	rand       modelRand     // guarded by mu
+	resumeAt   time.Duration // guarded by mu
+	shutdownAt time.Duration // when Shutdown was called, or 0; guarded by mu
 }
 
 func newModelProcess(w *modelWorld, name string) *modelProcess {
@@ -91,6 +91,21 @@ func (p *modelProcess) hasPausedSince(t time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.resumeAt > max(t, 0)
+}
+
+// beginShutdown records that Shutdown is about to be called.
+func (p *modelProcess) beginShutdown() {
+	p.closing.Store(true)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.shutdownAt = p.Now()
+}
+
+// shutdownTime returns when Shutdown was called, and false if it was not.
+func (p *modelProcess) shutdownTime() (time.Duration, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.shutdownAt, p.shutdownAt > 0
 }
 
 // maybePause starts a pause at random, most often in the middle of a local handoff.

@@ -121,8 +121,8 @@ func (m *lockModel) checkClosed(p *modelProcess) {
 }
 
 // checkShutdown checks that Shutdown released the locks that it may release, and named the others.
-// The call began at start.
-func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, start time.Duration, err error) {
+func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, err error) {
+	start, _ := p.shutdownTime()
 	deadline, _ := ctx.Deadline()
 	mayReportOutage := m.healthyNodes(p, start) < m.scenario.quorum() || m.mayMissRecovery(p, deadline.Sub(m.log.start)-start)
 

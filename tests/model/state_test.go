@@ -269,6 +269,7 @@ func (m *lockModel) onEnded(_ context.Context, i redlock.EndedInfo) {
 		m.log.failf("state", "%v ended twice", h)
 	}
 	h.ended, h.endedAt = i.Err, m.log.now()
+	_, shuttingDown := h.call.process.shutdownTime()
 	switch call := h.call; {
 	case errors.Is(i.Err, redlock.ErrLost):
 		m.checkLossLocked(h)
@@ -276,7 +277,7 @@ func (m *lockModel) onEnded(_ context.Context, i redlock.EndedInfo) {
 		m.log.failf("result", "%v ended with %v", h, i.Err)
 	case h.released, call.do && h.lock == nil: // Do may release without running its function
 		h.released = true
-	case call.releaseOnShutdown && !call.do && call.process.shuttingDown.Load():
+	case call.releaseOnShutdown && !call.do && shuttingDown:
 		m.log.count("release by Shutdown")
 		h.released, h.byShutdown = true, true
 	default:

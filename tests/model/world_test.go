@@ -243,13 +243,11 @@ func (w *modelWorld) close(p *modelProcess) {
 func (w *modelWorld) shutdown(p *modelProcess, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	p.closing.Store(true)
-	p.shuttingDown.Store(true)
+	p.beginShutdown()
 	w.log.count("Shutdown")
 	w.log.printf("%s: Shutdown within %v", p.name, timeout)
-	start := w.log.now()
 	err := p.Shutdown(ctx)
 	w.log.printf("%s: Shutdown returned %v", p.name, err)
 	w.model.checkClosed(p)
-	w.model.checkShutdown(ctx, p, start, err)
+	w.model.checkShutdown(ctx, p, err)
 }
