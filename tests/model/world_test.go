@@ -15,18 +15,19 @@ import (
 
 // A modelWorld runs one scenario: it owns the nodes and the clients, and injects faults.
 type modelWorld struct {
-	scenario  modelScenario
-	log       *modelLog
-	model     *lockModel
-	nodes     []*redlocktest.Node
-	latencies []time.Duration // the reply latency of each node
-	processes []atomic.Pointer[modelProcess]
+	scenario   modelScenario
+	log        *modelLog
+	model      *lockModel
+	nodes      []*redlocktest.Node
+	latencies  []time.Duration // the reply latency of each node
+	restarting []atomic.Bool   // by node; see restartNode
+	processes  []atomic.Pointer[modelProcess]
 }
 
 func newModelWorld(s modelScenario) *modelWorld {
 	w := &modelWorld{
 		scenario: s, log: &modelLog{start: time.Now(), features: map[string]int{}},
-		processes: make([]atomic.Pointer[modelProcess], s.clients),
+		processes: make([]atomic.Pointer[modelProcess], s.clients), restarting: make([]atomic.Bool, s.nodes),
 	}
 	r := newModelRand(s.seed, "nodes")
 	for i := range s.nodes {
@@ -145,7 +146,9 @@ func (w *modelWorld) recoverNode(i int) {
 	n.DropReplies(0)
 	n.DeliverLate(0, 0)
 	n.Slow(w.latencies[i]) // also keeps the replies to a backlog from overtaking the sample
-	n.Up()
+	if !w.restarting[i].Load() {
+		n.Up()
+	}
 	w.model.sampleBacklog(i)
 	w.model.setRecovered(i)
 	w.log.printf("%v: recovered", n)
@@ -203,13 +206,23 @@ func (w *modelWorld) loseData() {
 		w.model.lose(nodes[s.nodes-1], "flush", (*redlocktest.Node).Forget)
 		for _, i := range nodes[:modelPick(r, 0, 1, 1, 1, 2, s.nodes)] {
 			time.Sleep(r.between(0, modelNodeTimeout))
-			w.model.setRestarted(i)
-			w.model.lose(i, "node restart", (*redlocktest.Node).Restart)
-			// Restart fails the pending requests on this goroutine. If a client pauses in such a
-			// callback, the node's uptime begins only after the pause.
-			w.model.setRestarted(i)
+			w.restartNode(i)
 		}
 	}
+}
+
+// restartNode restarts node i without its data.
+//
+// Restart fails the pending requests on this goroutine. If a client pauses in such a callback, the
+// node loses its keys and begins its uptime only after the pause. It must stay down meanwhile, or it
+// would lose keys that the model has not seen.
+func (w *modelWorld) restartNode(i int) {
+	w.restarting[i].Store(true)
+	defer w.restarting[i].Store(false)
+
+	w.model.setRestarted(i)
+	w.model.lose(i, "node restart", (*redlocktest.Node).Restart)
+	w.model.setRestarted(i)
 }
 
 // restartClients replaces clients while their callers wait for locks and hold them.
