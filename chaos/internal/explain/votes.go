@@ -21,6 +21,11 @@ type votes struct {
 func (t *Transcript) votesLocked(client int, call history.Span, nodes int) votes {
 	v := votes{last: map[int]*command{}}
 	for _, c := range t.sentByLocked(client, call) {
+		// After a stall, a request of an earlier attempt can arrive during this call. It has another value,
+		// and does not take back the node's vote.
+		if set := v.last[c.node]; set != nil && set.didSet() && !c.hasArgument(set.value()) {
+			continue
+		}
 		v.last[c.node] = c
 	}
 
@@ -62,6 +67,12 @@ func (c *command) hasOption(option string) bool {
 
 // didSet reports whether the command is a SET NX that has set its key.
 func (c *command) didSet() bool { return c.isSetNX() && (c.result() == "OK" || c.result() == "1") }
+
+// value returns the value that a SET has stored.
+func (c *command) value() string {
+	value, _, _ := strings.Cut(strings.TrimPrefix(c.args, " "+c.key+" "), " ")
+	return value
+}
 
 // uncheckedEffect returns "deleted" or "overwrote" if the command did that to the key of an acquisition,
 // without reading the key's value. Otherwise it returns "".
