@@ -281,14 +281,15 @@ func (m *modelChecker) checkDuration(c *modelCall) {
 	last, rounds := c.periods[len(c.periods)-1], time.Duration(len(c.periods))*modelMoment
 	limit := m.limit(c, c.split || m.held(c.began, c.ended, func(h *modelHold) bool { return h.id != last.ID }))
 	var connecting time.Duration
-	if !m.reachable(c.began, c.ended) && !c.acquired.IsZero() {
+	switch outage := !m.reachable(c.began, c.ended); {
+	case outage && !c.acquired.IsZero():
 		connecting = 3 * modelConnectTimeout // one timeout each for the read's retries, its last try and the release
-	} else if !m.reachable(c.began, c.ended) && m.limit(c, false) == 0 {
+	case outage && m.limit(c, false) == 0:
 		connecting = modelConnectTimeout
 		if m.happened(-1, c.began, c.ended, "up", "restart") { // the record read and the acquisition may each time out
 			connecting *= 2
 		}
-	} else if c.rechecksHolder() && !m.reachable(c.ended.Add(-modelConnectTimeout), c.ended) {
+	case c.rechecksHolder() && !m.reachable(c.ended.Add(-modelConnectTimeout), c.ended):
 		connecting = modelConnectTimeout
 	}
 	for _, t := range append(c.renewals(), c.ended) {
