@@ -53,7 +53,10 @@ func (m *lockModel) checkExtend(ctx context.Context, h *modelHold, ttl time.Dura
 // retries after a quarter of the remaining time, so the last modelSettle before a loss is enough
 // for a renewal, whatever has failed earlier.
 func (m *lockModel) mustBeRenewedLocked(h *modelHold) bool {
-	return h.keptAlive && m.wasExtendableLocked(h, m.log.now()-modelSettle)
+	// A lock may be granted with little more validity than StopMargin, as after the loss guard's delay.
+	// A renewal needs a round trip, and may wait for a node's timeout before it asks a suspect.
+	hadTime := m.log.now()-h.since >= 2*modelNodeTimeout
+	return h.keptAlive && hadTime && m.wasExtendableLocked(h, m.log.now()-modelSettle)
 }
 
 // wasExtendableLocked reports whether a quorum of nodes has had the key of h, and has answered its

@@ -14,7 +14,8 @@ const (
 	modelLength      = 6 * time.Second // callers start operations for this long
 	modelLatency     = 4 * time.Millisecond
 	modelNodeTimeout = 30 * time.Millisecond
-	modelRetryFor    = 8 * modelNodeTimeout // the ratio of the defaults
+	modelRetryFor    = 8 * modelNodeTimeout  // the ratio of the defaults
+	modelRetryMin    = 10 * time.Millisecond // the default
 	modelRetryMax    = 400 * time.Millisecond
 	modelStopMargin  = 10 * time.Millisecond
 	modelLongestTTL  = 2500 * time.Millisecond

@@ -62,6 +62,7 @@ type modelHold struct {
 	renewals   int
 	keptAlive  bool
 	released   bool            // the holder has stopped relying on the lock
+	handedOff  bool            // a local handoff has begun to replace its key
 	byShutdown bool            // Shutdown released it
 	freed      map[int]bool    // the nodes that were seen without the key since the release
 	missingAt  []time.Duration // by node: when it was last seen without the key since the grant, or 0
@@ -115,6 +116,9 @@ func (m *lockModel) sent(p *modelProcess, c *node.Command) {
 	switch {
 	case modelIsHandoff(c):
 		m.routes[modelToken(c.Value)] = "local handoff"
+		if h := m.holds[modelToken(c.Old)]; h != nil {
+			h.handedOff = true
+		}
 	case c.Op == node.OpQueue:
 		m.routes[modelToken(c.Value)] = "queue grant"
 		m.polledAt[modelToken(c.Value)] = m.log.now()
