@@ -127,10 +127,11 @@ func (w *modelWorld) injectFaults() {
 		}
 		failing := r.Perm(s.nodes)[:count]
 		for _, i := range failing {
-			fault, executes := modelFailNode(w.nodes[i], r)
-			w.model.setFailing(i, executes)
-			w.log.printf("%v: %s", w.nodes[i], fault)
+			fault := newModelFault(w.nodes[i], r)
+			w.model.setFailing(i, fault.executes)
+			w.log.printf("%v: %s", w.nodes[i], fault.description)
 			w.log.count("node fault")
+			fault.start() // comes last, because a client may pause in the callback of a failed request
 		}
 		time.Sleep(r.between(20*time.Millisecond, 400*time.Millisecond))
 		for _, i := range failing {
@@ -154,31 +155,31 @@ func (w *modelWorld) recoverNode(i int) {
 	w.log.printf("%v: recovered", n)
 }
 
-// modelFailNode starts a random fault that loses no data, and describes it. executes reports
-// whether the node still executes each request on arrival.
-func modelFailNode(n *redlocktest.Node, r modelRand) (fault string, executes bool) {
+// A modelFault is a fault of one node that loses no data.
+type modelFault struct {
+	description string
+	executes    bool // the node still executes each request on arrival
+	start       func()
+}
+
+// newModelFault returns a random fault for n.
+func newModelFault(n *redlocktest.Node, r modelRand) modelFault {
 	const all = 1 << 20
 	switch r.IntN(6) {
 	case 0:
-		n.Down()
-		return "down", false
+		return modelFault{description: "down", start: n.Down}
 	case 1:
-		n.Hang()
-		return "hangs", false
+		return modelFault{description: "hangs", start: n.Hang}
 	case 2:
-		n.Answer(errors.New("LOADING"))
-		return "replies with errors", false
+		return modelFault{description: "replies with errors", start: func() { n.Answer(errors.New("LOADING")) }}
 	case 3:
-		n.DropReplies(all)
-		return "drops replies", true
+		return modelFault{description: "drops replies", executes: true, start: func() { n.DropReplies(all) }}
 	case 4:
 		count, d := 1+r.IntN(5), r.between(0, 300*time.Millisecond)
-		n.DeliverLate(count, d)
-		return fmt.Sprintf("gets %d requests %v late", count, d), false
+		return modelFault{description: fmt.Sprintf("gets %d requests %v late", count, d), start: func() { n.DeliverLate(count, d) }}
 	default:
 		d := r.between(modelLatency, modelNodeTimeout)
-		n.Slow(d)
-		return fmt.Sprintf("replies after %v", d), true
+		return modelFault{description: fmt.Sprintf("replies after %v", d), executes: true, start: func() { n.Slow(d) }}
 	}
 }
 
