@@ -207,6 +207,9 @@ func (m *modelChecker) checkStart(r *modelRun) {
 	mayExpire, steady := c.keepOnly || c.id != "" && m.tooOld(p, c.began), m.steady(r.reading())
 	for _, k := range m.copies[r.id] {
 		expired := k.expires.Before(r.began.Add(time.Second))
+		if expired && m.missed(c, p, k) {
+			continue
+		}
 		if k.stored.Before(r.acquired) && slices.Contains(steady, k.node) && !m.lost(k.node, r.id, k.stored, r.began) && (!mayExpire || !expired && !k.late) {
 			m.failf(c, r.id, "started again after a recorded run (expired: %t)", expired)
 			break
