@@ -39,9 +39,10 @@ func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		// The subtest's name identifies the seed after a deadlock, a timeout or a failed assertion.
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := modelChecker{seen: seen}
-			synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
+			var w *modelWorld
+			synctest.Test(t, func(t *testing.T) { w = playModel(t, newModelScenario(seed)) })
 
+			m := modelChecker{modelTruth: newModelTruth(t, w), seen: seen}
 			m.check()
 			if len(m.violations) > 0 {
 				m.report(t, seed)
