@@ -273,10 +273,15 @@ func (m *lockModel) onEnded(_ context.Context, i redlock.EndedInfo) {
 		m.log.failf("state", "%v ended twice", h)
 	}
 	h.ended, h.endedAt = i.Err, m.log.now()
-	_, shuttingDown := h.call.process.shutdownTime()
+	shutdownAt, shuttingDown := h.call.process.shutdownTime()
 	switch call := h.call; {
 	case errors.Is(i.Err, redlock.ErrLost):
 		m.checkLossLocked(h)
+		// If a pause has delayed the lock's timer, the release by Shutdown is what notices the loss. That
+		// release deletes the keys even within StopMargin.
+		if call.releaseOnShutdown && !call.do && shuttingDown && shutdownAt == h.endedAt {
+			h.released = true
+		}
 	case !errors.Is(i.Err, redlock.ErrReleased):
 		m.log.failf("result", "%v ended with %v", h, i.Err)
 	case h.released, call.do && h.lock == nil: // Do may release without running its function
