@@ -3,6 +3,7 @@
 package tests
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"testing"
@@ -297,6 +298,28 @@ func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
 		assert.NoError(t, lock.Release(t.Context()))
 		all.Wait()
 		c.assertNothingLeft(t)
+	})
+}
+
+// A handoff omits a node that has an extension in flight. That node has not failed, so a timeout of
+// one other node is no outage.
+func TestAHandoffThatOmitsAHealthyNodeReportsNoOutage(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		trace := &redlock.Trace{Attempt: func(_ context.Context, i redlock.AttemptInfo) {
+			assert.NotErrorIs(t, i.Err, redlock.ErrNoQuorum)
+		}}
+		client := c.client(t, &redlock.Options{Trace: trace})
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		c.queue(t.Context(), t, &all, 0, client, 0)
+
+		c.nodes[0].Slow(10 * oneWay)
+		require.NoError(t, lock.Extend(t.Context(), time.Minute))
+		c.nodes[1].Hang()
+		assert.NoError(t, lock.Release(t.Context()))
+		all.Wait()
+		assert.Equal(t, 1, c.grants())
 	})
 }
 
