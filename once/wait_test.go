@@ -189,3 +189,28 @@ func TestACancellationAfterTheWaitLimitIsReported(t *testing.T) {
 		assert.ErrorIs(c, job.Do(ctx, c.succeed, redlock.WaitAtMost(time.Second)), context.Canceled)
 	})
 }
+
+func TestAHostGoesOnIfAReturningNodeHasAnAttemptThatItsReadMissed(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		const latency = 10 * time.Millisecond
+		opts := &once.Options{MaxAttempts: 3}
+		c.crash(opts)
+		c.runs = nil
+
+		c.nodes[0].Forget()
+		c.nodes[1].Forget()
+		c.nodes[2].Down()
+		for _, n := range c.nodes {
+			n.Slow(latency)
+		}
+
+		// The fifth round trip reads the attempt, and the sixth writes it.
+		time.AfterFunc(4*latency+latency/2, func() {
+			c.nodes[0].Answer(errJob)
+			c.nodes[2].Up()
+		})
+		job, _ := c.host(nil, opts)
+		require.NoError(c, job.Do(c.Context(), c.succeed))
+		assert.Equal(c, []string{"2000-01-01"}, c.runs)
+	})
+}

@@ -37,14 +37,15 @@ func (r *run) readFirst(ctx context.Context) error {
 }
 
 // acquire waits for the lock until the wait limit, and then calls decide. If the lock is lost before
-// the job starts, acquire goes on waiting.
+// the job starts, or another attempt is in the way, acquire goes on waiting.
 func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) error {
 	for {
+		r.overtaken = false
 		lost, err := r.acquireOnce(ctx, limit, skipHeld)
 		if r.Ran || r.Record != "" {
 			return nil
 		}
-		if lost && r.left(limit) > 0 {
+		if (lost || r.overtaken) && r.left(limit) > 0 {
 			continue
 		}
 		if r.isOtherWork(err) { // that holder may have followed a host that has finished the job
