@@ -214,3 +214,25 @@ func TestAHostGoesOnIfAReturningNodeHasAnAttemptThatItsReadMissed(t *testing.T) 
 		assert.Equal(c, []string{"2000-01-01"}, c.runs)
 	})
 }
+
+func TestTheRepairOfARecordDoesNotWaitForAQuorum(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		const latency = 10 * time.Millisecond
+		job, _ := c.host(nil, nil)
+		require.NoError(c, job.Do(c.Context(), c.succeed))
+		c.nodes[0].Forget()
+		c.nodes[0].Slow(latency)
+
+		// The other nodes answer the read, and then cannot be dialed.
+		time.AfterFunc(latency/2, func() {
+			for _, n := range c.nodes[1:] {
+				n.Down()
+				n.Hang()
+			}
+		})
+		began := time.Now()
+		require.NoError(c, job.Do(c.Context(), fail, redlock.WaitAtMost(time.Second)))
+		assert.Less(c, time.Since(began), time.Second)
+		assert.Equal(c, 1, c.nodes[0].Len(), "the copy of the record")
+	})
+}
