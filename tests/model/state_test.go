@@ -71,6 +71,7 @@ type modelHold struct {
 	endedAt    time.Duration
 	erased     bool // a node has lost the key
 	quorumLost bool // the erased keys left no quorum that lasts until the deadline
+	seemsLost  bool // at the release, a quorum had the key only by a repair that the client could not confirm
 }
 
 func (h *modelHold) String() string {
@@ -260,6 +261,7 @@ func (m *lockModel) releasing(h *modelHold) {
 	m.log.printf("%v: releasing", h)
 	if !h.released {
 		h.marker = m.expectedMarkerLocked(h)
+		h.seemsLost = m.needsUnconfirmedRepairLocked(h)
 	}
 	h.released = true
 }

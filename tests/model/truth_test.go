@@ -189,9 +189,28 @@ func (m *lockModel) checkLossReported(op string, h *modelHold, start time.Durati
 	}
 }
 
-// hasLostQuorum reports whether erased keys have left h without a quorum.
+// hasLostQuorum reports whether erased keys have left h without a quorum, as far as its client can know.
 func (m *lockModel) hasLostQuorum(h *modelHold) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return h.quorumLost
+	return h.quorumLost || h.seemsLost
+}
+
+// needsUnconfirmedRepairLocked reports whether h lacks a quorum without the nodes that have failed since they
+// last lacked its key. Such a node may have executed a repair, but the client may have missed the reply.
+func (m *lockModel) needsUnconfirmedRepairLocked(h *modelHold) bool {
+	if !h.erased {
+		return false
+	}
+
+	m.sampleLocked()
+	confirmed := 0
+	for i, n := range m.nodes {
+		value, _, _ := n.Get(h.call.name)
+		mayBeUnconfirmed := h.missingAt[i] > 0 && m.failedUntil[i] > h.missingAt[i]
+		if value == h.value && !mayBeUnconfirmed {
+			confirmed++
+		}
+	}
+	return confirmed < m.scenario.quorum()
 }
