@@ -2,7 +2,6 @@ package harness
 
 import (
 	"context"
-	"errors"
 	"net"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
@@ -27,13 +26,12 @@ func SimulateWithStalls(ctx context.Context, config Config, stalls ...history.Sp
 	if err != nil {
 		return nil, err
 	}
-	rec, err := c.record(ctx, &config)
-	if err := errors.Join(err, c.Close()); err != nil {
+	rec, err := c.recordAndClose(ctx, &config)
+	if err != nil {
 		return nil, err
 	}
 
-	c.setup.Log.Add(history.Event{Kind: history.End})
-	rec.Events, rec.stalls = c.setup.Log.Events(), stalls
+	rec.stalls = stalls
 	result, input := c.judge(rec, &config)
 	result.Summary = report.Summarize(input)
 	return result, nil

@@ -107,12 +107,11 @@ func run(ctx context.Context, config Config, newBackend backendFunc) (_ *Result,
 	if err != nil {
 		return nil, err
 	}
-	rec, err := c.record(ctx, &config)
-	if err := errors.Join(err, c.Close()); err != nil {
+	rec, err := c.recordAndClose(ctx, &config)
+	if err != nil {
 		return nil, err
 	}
-	c.setup.Log.Add(history.Event{Kind: history.End})
-	rec.Events, rec.speed, rec.scaled = c.setup.Log.Events(), speed, scaled
+	rec.speed, rec.scaled = speed, scaled
 	result, input := c.judge(rec, &config)
 	if folder == nil {
 		result.Summary = report.Summarize(input)
@@ -130,6 +129,18 @@ type recording struct {
 	stalls     []history.Span // of the machine
 	speed      speed
 	scaled     bool // the scenario's times were scaled up for a slow lock
+}
+
+// recordAndClose runs the scenario, closes the cluster, and returns the complete recording.
+func (c *Cluster) recordAndClose(ctx context.Context, config *Config) (*recording, error) {
+	rec, err := c.record(ctx, config)
+	if err := errors.Join(err, c.Close()); err != nil {
+		return nil, err
+	}
+
+	c.setup.Log.Add(history.Event{Kind: history.End})
+	rec.Events = c.setup.Log.Events()
+	return rec, nil
 }
 
 // record runs the scenario. The recording has no events yet, because closing the cluster may add some.
