@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// startGap separates the starts of two scenarios. A scenario starts its clients and measures the
-	// lock's speed first, which takes more CPU time than the rest of the run.
+	// startGap separates the starts of two scenarios. A scenario begins by starting its clients and
+	// measuring the lock's speed, and simultaneous starts would distort that measurement.
 	startGap = time.Second
 
 	// progressInterval is how long a pool may leave the user without output.

@@ -71,8 +71,8 @@ func (r *runner) runSeeds(ctx context.Context, t *tally, name string, count int)
 	return g.Wait()
 }
 
-// job returns a job for the named plan that starts at -seed, and keeps the histories of its first failures.
-// A rerun of a seed may not fail again.
+// job returns a job that runs the named plan from -seed on. The job keeps the histories of its first
+// failures, because a rerun of a failed seed may pass.
 func (r *runner) job(name string) sim.Job {
 	return sim.Job{
 		Wire: r.backend.name == "wire", Plan: name, Nodes: r.nodes, First: r.seed,

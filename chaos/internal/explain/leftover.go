@@ -238,8 +238,8 @@ func (l *leftover) isOverextended(ttl time.Duration) bool {
 	return l.extension != nil && l.ttl > maxPadded(ttl)
 }
 
-// expiresInTime reports whether the leftover ends at most one TTL after its client should have deleted it.
-// A missed delete cannot explain a key that lasts longer, such as a key that the waiters renew.
+// expiresInTime reports whether the leftover expires within one padded TTL after its client should have
+// deleted it. A missed delete cannot explain a key that lasts longer, such as a key that the waiters renew.
 func (v *violation) expiresInTime(l *leftover) bool {
 	deleteDue := v.origin(l).To
 	lastWrite := l.set

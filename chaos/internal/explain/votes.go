@@ -21,8 +21,8 @@ type votes struct {
 func (t *Transcript) votesLocked(client int, call history.Span, nodes int) votes {
 	v := votes{last: map[int]*command{}}
 	for _, c := range t.sentByLocked(client, call) {
-		// After a stall, a request of an earlier attempt can arrive during this call. It has another value,
-		// and does not take back the node's vote.
+		// After a stall, a request of an earlier attempt can arrive during this call. That request has another
+		// value, so its reply does not replace the node's vote.
 		if set := v.last[c.node]; set != nil && set.didSet() && !c.hasArgument(set.value()) {
 			continue
 		}

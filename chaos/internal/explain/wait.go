@@ -36,7 +36,7 @@ type Blockage struct {
 	Breach      rules.Breach
 
 	// MissedDelete is set if the keys that blocked the lock may be those of deletes that timed out. It is
-	// not set if the keys outlast a TTL without such a delete, or if the lock never sends such deletes.
+	// not set if the keys last longer than a missed delete can explain, or if the lock never sends such deletes.
 	MissedDelete bool
 
 	// LostReply is set if the lock was blocked only because a fault dropped a reply that a delete needed.

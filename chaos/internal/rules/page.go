@@ -32,7 +32,7 @@ type Link struct {
 	Explanation string // of the first violation, if any
 }
 
-// HasFailure reports whether a run failed. An interrupted page can have failures too.
+// HasFailure reports whether a run failed. Exit does not show that after an interruption.
 func (p *Page) HasFailure() bool {
 	return slices.ContainsFunc(p.Runs, func(run Link) bool { return run.Exit == verdict.Fail })
 }

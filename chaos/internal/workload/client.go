@@ -103,8 +103,8 @@ func (c *client) work() {
 			continue
 		}
 
-		// Slow attempts keep their keys for long. If their retries had less jitter than that, the clients of
-		// a correct lock could split the nodes again and again.
+		// A failed attempt holds its keys until its rollback. The jitter must grow with that time, or the
+		// clients of a correct lock can livelock in split votes.
 		limit := min(c.Log.Now()-start, MaxBackoff(c.Recovery))
 		if inject.Sleep(c.ctx, dice.ForText("backoff").In(0, limit)) != nil {
 			return

@@ -37,7 +37,7 @@ func (r *run) readFirst(ctx context.Context) error {
 }
 
 // acquire waits for the lock until the wait limit, and then calls decide. If the lock is lost before
-// the job starts, or another attempt is in the way, acquire goes on waiting.
+// the job starts, or the write of the attempt conflicts with another attempt, acquire goes on waiting.
 func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) error {
 	for {
 		r.overtaken = false
