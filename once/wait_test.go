@@ -236,3 +236,32 @@ func TestTheRepairOfARecordDoesNotWaitForAQuorum(t *testing.T) {
 		assert.Equal(c, 1, c.nodes[0].Len(), "the copy of the record")
 	})
 }
+
+func TestACallBeforeSinceKeepsToItsLimitsInAnOutage(t *testing.T) {
+	const limit = time.Second
+	calls := map[string]func(context.Context, *once.Job) error{
+		"the wait limit": func(ctx context.Context, job *once.Job) error {
+			return job.Do(ctx, fail, redlock.WaitAtMost(limit))
+		},
+		"the deadline": func(ctx context.Context, job *once.Job) error {
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			return job.Do(ctx, fail)
+		},
+	}
+	for name, call := range calls {
+		for _, size := range []int{1, 3} {
+			simulate(t, func(c *cluster) {
+				c.nodes = c.nodes[:size]
+				for _, n := range c.nodes {
+					n.Down()
+					n.Hang()
+				}
+				job, _ := c.host(nil, &once.Options{Since: time.Now().Add(day)})
+				began := time.Now()
+				require.NoError(c, call(c.Context(), job))
+				assert.Less(c, time.Since(began), 2*limit, "%s, with %d nodes", name, size)
+			})
+		}
+	}
+}

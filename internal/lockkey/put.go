@@ -17,6 +17,10 @@ type Entry struct {
 	Old    token.Value  // a value that may be replaced, or ""
 	Skip   nodeset.Mask // the nodes that are not asked
 
+	// Optional means that no run depends on the entry, so its writer does not wait for connections
+	// after the context has ended.
+	Optional bool
+
 	// Replaces reports whether a value other than Old may be replaced too. Each node with such a
 	// value needs a read and a second write. Replaces may be nil.
 	Replaces func(token.Value) bool

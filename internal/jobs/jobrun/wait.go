@@ -25,14 +25,20 @@ func (c *Call) awaitDue(ctx context.Context, due time.Time) {
 	}
 }
 
-// readFirst reads the record, and leaves half of the wait limit for the lock. It always has the time
-// for a read from connected nodes.
-func (r *run) readFirst(ctx context.Context) error {
-	if r.Wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(r.left(r.Wait)/2, 2*r.Options.NodeTimeout))
-		defer cancel()
+// withShare returns the context for a step that may use the given share of the wait limit. The step
+// always has the time to ask connected nodes. In a call that does not wait, only the client's
+// timeouts limit it.
+func (c *Call) withShare(ctx context.Context, share time.Duration) (context.Context, context.CancelFunc) {
+	if c.Wait <= 0 {
+		return ctx, func() {}
 	}
+	return context.WithTimeout(ctx, max(share, 2*c.Options.NodeTimeout))
+}
+
+// readFirst reads the record, and leaves half of the wait limit for the lock.
+func (r *run) readFirst(ctx context.Context) error {
+	ctx, cancel := r.withShare(ctx, r.left(r.Wait)/2)
+	defer cancel()
 	return r.read(ctx)
 }
 
