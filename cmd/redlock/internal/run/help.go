@@ -231,7 +231,7 @@ RECORDS:
 
    With -since, an invocation for an earlier period exits 0 without running
    the job, unless it has -for. The time is in -tz, or has a UTC offset.
-   redlock status lists the job after the first such invocation.
+   redlock status lists the job once such a call has reached the nodes.
 
    Without -period, -keep skips the job for a fixed duration after the start
    of a successful run, so a late run can suppress the next scheduled one. A
