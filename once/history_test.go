@@ -158,6 +158,27 @@ func TestALateSuccessReplacesTheFailureThatTheNextHolderPresumed(t *testing.T) {
 	})
 }
 
+func TestASuccessOnOneNodeOutranksTheFailureThatTheNextHolderPresumed(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		opts := &once.Options{MaxAttempts: 1}
+		first, _ := c.host(nil, opts)
+		require.NoError(c, first.Do(c.Context(), c.after(c.nodes[2].Down)))
+
+		// The next holder finds only the open attempt, on the node that has missed the result.
+		time.Sleep(time.Minute)
+		c.nodes[2].Up()
+		c.nodes[1].Forget()
+		c.nodes[0].Down()
+		next, _ := c.host(nil, opts)
+		require.ErrorIs(c, next.Do(c.Context(), fail), once.ErrRecordedFailure)
+
+		c.nodes[0].Up()
+		assert.Equal(c, []once.State{once.StateDone}, c.states(nil))
+		c.nodes[1].Down()
+		assert.Equal(c, []once.State{once.StateDone}, c.states(nil), "without a quorum for either record")
+	})
+}
+
 func TestAttemptsAddThreeCommandsToARunAndNoneToAFinishedPeriod(t *testing.T) {
 	for _, opts := range []*once.Options{nil, {MaxAttempts: 1, Since: time.Unix(1, 0)}} {
 		simulate(t, func(c *cluster) {

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -108,6 +109,9 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 			// The node has no key, did not answer, or stores something else, such as a lock.
 		case !hasQuorum && r.Expired(now):
 			// A paused node may have stored this copy late, so that it outlives the record.
+		case r.Failed() && hasSuccess(replies, value.Token(), now):
+			// At the attempt limit, a holder that could not see this run's result has presumed that
+			// it failed.
 		case c.Record == "", hasQuorum, !chosenHasQuorum && r.supersedes(c.Record):
 			// Any record is better than none, because its other copies may have been lost. A
 			// record on a quorum outranks all others. Among minorities, the number of copies is
@@ -131,6 +135,15 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 		}
 	}
 	return c
+}
+
+// hasSuccess reports whether a node has an unexpired record that the run with the given token has
+// succeeded.
+func hasSuccess(replies nodeset.Complete, lockToken string, now time.Time) bool {
+	return slices.ContainsFunc(replies, func(reply nodeset.Reply) bool {
+		r := In(reply.Found.Value)
+		return r != "" && !r.Failed() && !r.Expired(now) && reply.Found.Value.Token() == lockToken
+	})
 }
 
 // supersedes reports whether r counts instead of other when neither record has a quorum.
