@@ -79,7 +79,7 @@ func TestPageOnChoosingHasTheFormulasFigures(t *testing.T) {
 	for _, n := range NodeCounts {
 		need := quorum.Majority(n)
 		row := fmt.Sprintf("| %d | %d | %d | %s | %s |", n, need, n-need,
-			report.Nines.Format(cost.Availability(n, 0.001)), report.Nines.Format(cost.Availability(n, 0.01)))
+			report.Time.Format(downtimePerYear(n, 0.001)), report.Time.Format(downtimePerYear(n, 0.01)))
 		assert.Contains(t, string(page), row)
 	}
 }
