@@ -114,6 +114,10 @@ func (v *violation) trace(l *leftover) {
 			continue
 		}
 		switch first := stored[c.node]; {
+		case first != nil && !first.isSetNX() && c.didSet() && c.sent <= l.found:
+			// After a timeout, the rollback uses a new connection, and can reach the node before the SET.
+			later[c.node] = cmp.Or(later[c.node], first)
+			stored[c.node] = c
 		case first != nil && !first.repeats(c):
 			later[c.node] = c
 			ranOnLeftover := c.executed && !c.failed && c.at <= l.found && slices.Contains(l.nodes, c.node)
