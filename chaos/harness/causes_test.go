@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/rules"
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
@@ -61,6 +62,21 @@ func TestTheExplanationNamesTheNodesToWhichALockDidNotReconnect(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: s, Driver: lock.driver, Seed: 1})
 	require.Equal(t, harness.Fail, r.Verdict, r.Reason)
 	assert.Contains(t, r.Summary.Explanation.Text, "client-1 no longer asked nodes 1 and 2, which had no fault. A lock must reconnect")
+}
+
+func TestTheRuleNamesASeparateExpiryEvenIfItsKeyBlocksTheLock(t *testing.T) {
+	// The restart frees the lock, and the client of the next SETNX never gets its replies.
+	s := short(
+		harness.Fault{Name: "kill", At: time.Second, For: 100 * ms, Nodes: "all"},
+		harness.Fault{Name: "drop-reply", At: 1050 * ms, For: 800 * ms, Nodes: "all"},
+		harness.Fault{Name: "crash-client", At: 1700 * ms, Clients: "all"},
+	)
+	s.Duration = 2 * time.Second
+	lock := textbook{mistake: separateExpiry, nodeTimeout: time.Second, simulated: true}
+
+	r := simulate(t, harness.Config{Scenario: s, Driver: lock.driver, Seed: 1})
+	require.Contains(t, r.Summary.Explanation.Text, "has no TTL")
+	wrongLock{rule: rules.Expiry, evidence: `set its TTL in a separate PEXPIRE`}.assertBlamed(t, []rules.Run{runOf(r)})
 }
 
 func TestTheExplanationMarksADelayedCommand(t *testing.T) {
