@@ -176,6 +176,13 @@ func TestASuccessOnOneNodeOutranksTheFailureThatTheNextHolderPresumed(t *testing
 		assert.Equal(c, []once.State{once.StateDone}, c.states(nil))
 		c.nodes[1].Down()
 		assert.Equal(c, []once.State{once.StateDone}, c.states(nil), "without a quorum for either record")
+
+		// A call replaces the failures, so the success then survives the loss of its first node.
+		c.nodes[1].Up()
+		later, _ := c.host(nil, opts)
+		require.NoError(c, later.Do(c.Context(), fail))
+		c.nodes[0].Forget()
+		assert.Equal(c, []once.State{once.StateDone}, c.states(nil), "after the repair")
 	})
 }
 

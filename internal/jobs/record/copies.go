@@ -75,9 +75,14 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 	if c.Missing == 0 {
 		return nil
 	}
-	entry := lockkey.Entry{Value: c.value, Expiry: c.until, Skip: ^c.Missing, Replaces: c.Attempt.replaces}
+	entry := lockkey.Entry{Value: c.value, Expiry: c.until, Skip: ^c.Missing, Replaces: c.replaces}
 	replies, _ := store.Put(ctx, c.Name, entry) // a copy needs no quorum
 	return replies
+}
+
+// replaces reports whether value is an older attempt or a disproved failure, which a copy overwrites.
+func (c Copies) replaces(value token.Value) bool {
+	return c.Attempt.replaces(value) || disproves(c.value, value)
 }
 
 // Judge decides which record or attempt counts, and which nodes need a copy.
@@ -109,9 +114,8 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 			// The node has no key, did not answer, or stores something else, such as a lock.
 		case !hasQuorum && r.Expired(now):
 			// A paused node may have stored this copy late, so that it outlives the record.
-		case r.Failed() && hasSuccess(replies, value.Token(), now):
-			// At the attempt limit, a holder that could not see this run's result has presumed that
-			// it failed.
+		case r.Failed() && isDisproved(value, replies, now):
+			// Another node shows that this run has succeeded.
 		case c.Record == "", hasQuorum, !chosenHasQuorum && r.supersedes(c.Record):
 			// Any record is better than none, because its other copies may have been lost. A
 			// record on a quorum outranks all others. Among minorities, the number of copies is
@@ -128,21 +132,25 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	}
 	for i, reply := range replies {
 		// A node that failed may still have its copy, so it does not count as missing.
-		isAbsent := reply.Vote == node.VoteAbsent
-		hasOlderAttempt := c.Attempt.replaces(reply.Found.Value)
-		if isAbsent || hasOlderAttempt {
+		if reply.Vote == node.VoteAbsent || c.replaces(reply.Found.Value) {
 			c.Missing |= nodeset.Bit(i)
 		}
 	}
 	return c
 }
 
-// hasSuccess reports whether a node has an unexpired record that the run with the given token has
-// succeeded.
-func hasSuccess(replies nodeset.Complete, lockToken string, now time.Time) bool {
+// disproves reports whether success and failure are records of the same run with those results. At
+// the attempt limit, a holder that cannot see the result of a run presumes that the run has failed.
+func disproves(success, failure token.Value) bool {
+	r := In(success)
+	return r != "" && !r.Failed() && In(failure).Failed() && success.Token() == failure.Token()
+}
+
+// isDisproved reports whether a node has an unexpired record that disproves failure.
+func isDisproved(failure token.Value, replies nodeset.Complete, now time.Time) bool {
 	return slices.ContainsFunc(replies, func(reply nodeset.Reply) bool {
-		r := In(reply.Found.Value)
-		return r != "" && !r.Failed() && !r.Expired(now) && reply.Found.Value.Token() == lockToken
+		value := reply.Found.Value
+		return disproves(value, failure) && !In(value).Expired(now)
 	})
 }
 
