@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/bridge"
@@ -13,15 +12,16 @@ import (
 
 const opWrite = "write"
 
-// bridged has the operations that scheduled jobs need beyond the public API. The packages
-// internal/jobs/record and internal/jobs/jobrun describe them in their interfaces.
-type bridged struct{ *Client }
+// A jobClient has the operations that scheduled jobs need beyond the public API.
+type jobClient struct{ *Client }
+
+var _ bridge.JobClient[Options, CallOption, DelayedInfo, Lock] = jobClient{}
 
 func init() {
-	bridge.Extend = func(client fmt.Stringer) fmt.Stringer { return bridged{client.(*Client)} }
+	bridge.JobClientOf = func(client any) any { return jobClient{client.(*Client)} }
 }
 
-func (c bridged) Check(name string, ttl time.Duration, call []CallOption) (Options, error) {
+func (c jobClient) Check(name string, ttl time.Duration, call []CallOption) (Options, error) {
 	if err := c.checkKeepAlive(ttl, call); err != nil {
 		return Options{}, err
 	}
@@ -35,11 +35,11 @@ func (c bridged) Check(name string, ttl time.Duration, call []CallOption) (Optio
 	return *a.opts, nil
 }
 
-func (c bridged) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c jobClient) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
 	return c.untilDraining(ctx)
 }
 
-func (c bridged) DoJob(
+func (c jobClient) DoJob(
 	ctx context.Context, name string, ttl time.Duration, wait bool, call []CallOption,
 	onDelay func(token string, info DelayedInfo), fn func(context.Context, *Lock) error,
 ) error {
@@ -47,16 +47,16 @@ func (c bridged) DoJob(
 	return do(ctx, c.Client, name, ttl, call, fn, func() (*Lock, error) { return c.acquire(ctx, name, ttl, call, mode) })
 }
 
-func (c bridged) ReplyTime() time.Duration { return c.timeout.Usual(c.latency()) }
+func (c jobClient) ReplyTime() time.Duration { return c.timeout.Usual(c.latency()) }
 
-func (c bridged) Read(ctx context.Context, name string) (nodeset.Complete, error) {
+func (c jobClient) Read(ctx context.Context, name string) (nodeset.Complete, error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
 	return c.read(ctx, name, c.timeout, nil) // a suspect may have the only copy of a record
 }
 
-func (c bridged) Put(ctx context.Context, name string, e lockkey.Entry) (replies nodeset.Complete, err error) {
+func (c jobClient) Put(ctx context.Context, name string, e lockkey.Entry) (replies nodeset.Complete, err error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (c bridged) Put(ctx context.Context, name string, e lockkey.Entry) (replies
 
 // tryPut sends e even if ctx has ended, and waits until limit ends. An error reports connectWait as
 // the time that was spent on connecting.
-func (c bridged) tryPut(ctx, limit context.Context, name string, e lockkey.Entry, connectWait time.Duration) (nodeset.Complete, error) {
+func (c jobClient) tryPut(ctx, limit context.Context, name string, e lockkey.Entry, connectWait time.Duration) (nodeset.Complete, error) {
 	if !time.Now().Before(e.Expiry) {
 		return nil, nil
 	}
