@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/keyloss"
-	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // A FaultCount counts how often a fault was injected, and how often its effect was verified.
@@ -166,8 +165,7 @@ func (x *index) lossesWhileHeld() (count int) {
 	for i := range x.Faults {
 		e := &x.Faults[i]
 		held := func(b history.Belief) bool { return b.From <= e.From && e.From < b.To }
-		fault, _ := plan.Find(e.Fault)
-		losesKeys := keyloss.Of(fault) != keyloss.None || isClockStep(e)
+		losesKeys := keyloss.Of(e.Fault) != keyloss.None || isClockStep(e)
 		if losesKeys && slices.ContainsFunc(x.Beliefs, held) {
 			count++
 		}

@@ -213,7 +213,7 @@ func (c *Cluster) passwords() (all []string) {
 func (c *Cluster) needsRedlock() string {
 	for _, name := range c.setup.Plan.Faults() {
 		fault, _ := plan.Find(name)
-		loss := keyloss.Of(fault)
+		loss := keyloss.Of(name)
 		if fault.On == plan.ClientClocks || loss == keyloss.Locks || loss == keyloss.Counters {
 			return name
 		}

@@ -148,7 +148,7 @@ func faultNames() (names []string) {
 func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
 	_, targetsErr := f.step(p, kind, path, targets{})
 	var fencing error
-	if keyloss.Of(kind) == keyloss.Counters && !p.Fencing {
+	if keyloss.Of(kind.Name) == keyloss.Counters && !p.Fencing {
 		fencing = strict.At(path+"fault", fmt.Errorf(`%s needs "redlock: {fencing: true}"`, f.Name))
 	}
 	return errors.Join(

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
@@ -24,16 +23,11 @@ type Fault struct {
 	Drawn Drawing
 	// Forgets says that the fault erases the node's fencing counters.
 	Forgets bool
-	// loses says which keys the fault deletes. Other packages read it with [keyloss.Of].
-	loses
 
 	// Proxy returns the proxy fault that implements a fault of Messages. The simulation has no
 	// proxy and applies the same fault itself.
 	Proxy func(*Step) proxy.Fault
 }
-
-// loses lets Fault embed a [keyloss.Kind] without exporting the field.
-type loses = keyloss.Kind
 
 // Kind returns the kind of the proxy fault. It is valid only if f.On is Messages.
 func (f *Fault) Kind() proxy.Kind { return f.Proxy(&Step{}).Kind }
@@ -132,10 +126,10 @@ const (
 // Faults lists all faults. Each cluster reports which of them it supports.
 var Faults = []Fault{
 	{Name: Kill, On: Servers, Late: OnTime, Drawn: ByRandom, About: "the node is killed and restarts with its keys (appendfsync always)"},
-	{Name: RestartForget, On: Servers, Late: OnTime, Drawn: ByName, Forgets: true, loses: keyloss.AtRestart, About: "the node is killed and restarts without its keys"},
-	{Name: RestartLate, On: Servers, Late: OnTime, Drawn: ByRandom, Forgets: true, loses: keyloss.AtRestart, About: "like restart-forget, but the node stays down for longer than the longest TTL"},
+	{Name: RestartForget, On: Servers, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node is killed and restarts without its keys"},
+	{Name: RestartLate, On: Servers, Late: OnTime, Drawn: ByRandom, Forgets: true, About: "like restart-forget, but the node stays down for longer than the longest TTL"},
 	// A snapshot can bring back a deleted key, as a duplicate of its SET would.
-	{Name: RestartStale, On: Servers, Uses: UsesBy, Late: Twice, Drawn: ByName, Forgets: true, loses: keyloss.AtRestart, About: "the node is killed and restarts with the keys and counters of an old snapshot"},
+	{Name: RestartStale, On: Servers, Uses: UsesBy, Late: Twice, Drawn: ByName, Forgets: true, About: "the node is killed and restarts with the keys and counters of an old snapshot"},
 	{Name: Pause, On: Servers, Late: LateFor, Drawn: ByRandom, About: "the node is paused (SIGSTOP), then executes the pending requests"},
 	{Name: Partition, On: Messages, Late: OnTime, Drawn: ByRandom, Proxy: plain(proxy.Blackhole), About: "the network drops all traffic between some clients and nodes"},
 	{Name: Cut, On: Servers, Late: OnTime, Drawn: ByAttack, About: "the node's host loses its network: connections close, new ones are refused"},
@@ -151,9 +145,9 @@ var Faults = []Fault{
 	{Name: HoldUp, On: Messages, Late: LateFor, Drawn: ByAttack, Proxy: plain(proxy.Hold), About: "traffic stalls and then arrives in a burst, as TCP does after packet loss"},
 	{Name: Forget, On: Messages, Uses: UsesBy, Late: OnTime, Drawn: ByName, Proxy: dropIdleConns, About: "idle connections are silently dropped, as by a NAT"},
 	{Name: DiskFull, On: Servers, Late: OnTime, Drawn: ByAttack, About: "the node cannot write to disk and rejects writes (MISCONF)"},
-	{Name: Flush, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, Forgets: true, loses: keyloss.All, About: "the node loses its keys (FLUSHALL, eviction, failover)"},
-	{Name: Evict, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, loses: keyloss.Locks, About: "the node evicts all lock keys and keeps keys without a TTL (volatile-* policy)"},
-	{Name: LoseFences, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, Forgets: true, loses: keyloss.Counters, About: "the node loses its fencing counters (DEL redlock:fences) and keeps its locks"},
+	{Name: Flush, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node loses its keys (FLUSHALL, eviction, failover)"},
+	{Name: Evict, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, About: "the node evicts all lock keys and keeps keys without a TTL (volatile-* policy)"},
+	{Name: LoseFences, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node loses its fencing counters (DEL redlock:fences) and keeps its locks"},
 	{Name: NoScript, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, About: "the node loses its scripts (SCRIPT FLUSH, failover behind a proxy)"},
 	{Name: ClockJump, On: ServerClocks, Instant: true, Uses: UsesBy, Late: OnTime, Drawn: ByName, About: "the node's clock is stepped"},
 	{Name: ClockRate, On: ServerClocks, Uses: UsesRate, Late: OnTime, Drawn: ByAttack, About: "the node's clock runs fast or slow"},

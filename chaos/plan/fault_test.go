@@ -21,7 +21,7 @@ func TestEveryFaultIsFullyDescribed(t *testing.T) {
 		require.NotZero(t, f.Late, "%s: how late requests may arrive", f.Name)
 		require.NotZero(t, f.Drawn, "%s: which plans draw it", f.Name)
 		require.Equal(t, f.On == plan.Messages, f.Proxy != nil, "%s: what a proxy does", f.Name)
-		keepsCounters := keyloss.Of(f) == keyloss.None || keyloss.Of(f) == keyloss.Locks
+		keepsCounters := keyloss.Of(f.Name) == keyloss.None || keyloss.Of(f.Name) == keyloss.Locks
 		require.Equal(t, !keepsCounters, f.Forgets, "%s: whether it erases the fencing counters", f.Name)
 	}
 }

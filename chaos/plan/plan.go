@@ -12,7 +12,6 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -346,7 +345,7 @@ func (p *Plan) Forgetful() (names []string) {
 // LostKeys returns the Redis keys that the fault deletes: the fencing counters for LoseFences, and
 // the lock keys otherwise.
 func (p *Plan) LostKeys(fault string) (keys []string) {
-	if f, _ := Find(fault); f.loses == keyloss.Counters {
+	if fault == LoseFences {
 		return []string{p.KeyPrefix + "redlock:fences"}
 	}
 	for _, name := range p.LockNames() {

@@ -174,7 +174,7 @@ func TestTheFaultTableSaysWhichServerFaultsLoseALock(t *testing.T) {
 				end()
 
 				c.Inspect(t.Context(), []string{"job-1"})
-				keepsLocks := keyloss.Of(f) == keyloss.None || keyloss.Of(f) == keyloss.Counters
+				keepsLocks := keyloss.Of(f.Name) == keyloss.None || keyloss.Of(f.Name) == keyloss.Counters
 				require.Equal(t, keepsLocks, log.Counts()[history.Found] == 1)
 			})
 		})

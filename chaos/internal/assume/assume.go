@@ -68,7 +68,7 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 		s.For+min(t.Hold.Max, ttl*3/4) >= ttl: // holders extend before 3/4 of the TTL has passed
 		return "A4"
 	// Lost counters break A5 only if the clients' wall clocks are wrong too.
-	case lossOf(f) == keyloss.Counters && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)):
+	case keyloss.Of(f) == keyloss.Counters && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)):
 		return "A5"
 	}
 	return ""
@@ -77,7 +77,7 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 // CanLoseKeys reports whether a fault can make a node lose a key before its TTL has passed.
 func CanLoseKeys(fault string) bool {
 	f, _ := plan.Find(fault)
-	return keyloss.Of(f) != keyloss.None || f.On == plan.ServerClocks
+	return keyloss.Of(fault) != keyloss.None || f.On == plan.ServerClocks
 }
 
 // Describe formats assumptions for display, as in "assumption A1 (clocks)".

@@ -57,15 +57,10 @@ func lossSpan(p *plan.Plan, s *plan.Step) (_ history.Span, loses bool) {
 }
 
 // isRestart reports whether the step restarts its nodes without their latest keys.
-func isRestart(s *plan.Step) bool { return lossOf(s.Fault) == keyloss.AtRestart }
+func isRestart(s *plan.Step) bool { return keyloss.Of(s.Fault) == keyloss.AtRestart }
 
 // deletesLocks reports whether the fault deletes the lock keys of a running node.
 func deletesLocks(fault string) bool {
-	loss := lossOf(fault)
+	loss := keyloss.Of(fault)
 	return loss == keyloss.All || loss == keyloss.Locks
-}
-
-func lossOf(fault string) keyloss.Kind {
-	f, _ := plan.Find(fault)
-	return keyloss.Of(f)
 }

@@ -1,6 +1,7 @@
-// Package keyloss defines the column of plan.Faults that says which keys a fault makes a node lose.
-// The column is for the packages of this module, and is not part of the API of package plan.
+// Package keyloss says which keys each fault of package plan makes a node lose.
 package keyloss
+
+import "github.com/quorumlock/redlock/chaos/plan"
 
 // A Kind says which keys a fault deletes. Clock faults, which make keys expire early, delete none.
 type Kind int
@@ -14,7 +15,18 @@ const (
 	Counters       // the running node loses the fencing counters of package redlock, and keeps its locks
 )
 
-func (k Kind) kind() Kind { return k }
-
-// Of returns the Kind of a plan.Fault, which embeds it as an unexported field.
-func Of(fault interface{ kind() Kind }) Kind { return fault.kind() }
+// Of returns the Kind of the named fault.
+func Of(fault string) Kind {
+	switch fault {
+	case plan.RestartForget, plan.RestartLate, plan.RestartStale:
+		return AtRestart
+	case plan.Flush:
+		return All
+	case plan.Evict:
+		return Locks
+	case plan.LoseFences:
+		return Counters
+	default:
+		return None
+	}
+}
