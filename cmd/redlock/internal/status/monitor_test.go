@@ -34,6 +34,20 @@ func TestAJobThatHangsStaysFailingAndItsHolderIsNamed(t *testing.T) {
 	assert.Empty(t, d.Status(0, "", "job1").Jobs["job1"].Holder, "without -within, a run may last a whole period")
 }
 
+func TestAJobThatKeepsFailingIsNotHealthyWhileARunOutlastsItsPeriod(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Fail(fleettest.Call{Job: "failing", For: d.ID(-2)})
+	d.StartJob(fleettest.Call{Job: "failing", For: d.ID(-1)})
+	d.Succeed(fleettest.Call{Job: "late", For: d.ID(-2)})
+	d.StartJob(fleettest.Call{Job: "late", For: d.ID(-1)})
+
+	for _, flags := range []string{"", "-q", "-q " + d.Schedule()} {
+		assert.Contains(t, d.Run(1, "status "+flags+" failing").Stderr, "period "+d.ID(-2)+" has failed")
+		d.Run(0, "status "+flags+" late")
+	}
+}
+
 func TestWithinMayBeLongerThanThePeriod(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)

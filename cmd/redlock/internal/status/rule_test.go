@@ -50,7 +50,11 @@ func (s situation) documentedHealth() health {
 	if s.periods[0].State == "" {
 		deadline = max(deadline, 1)
 	}
-	for i, e := range s.periods[:deadline+1] {
+	previous := s.periods[1]
+	if s.within == 0 && previous.State == history.Running && s.now.Sub(previous.Started) < s.calendar.Length.Shortest() {
+		deadline = 2
+	}
+	for _, e := range s.periods[:deadline+1] {
 		switch e.State {
 		case history.Done, history.Skipped:
 			return healthy
@@ -58,10 +62,6 @@ func (s situation) documentedHealth() health {
 			return unhealthy
 		case history.Unknown:
 			return unknownHealth
-		case history.Running:
-			if s.within == 0 && i == 1 && s.now.Sub(e.Started) < s.calendar.Length.Shortest() {
-				return healthy
-			}
 		}
 	}
 	if s.periods[deadline].State == "" && !s.entry(0).New {
@@ -100,6 +100,7 @@ func (s situation) releasedVerdict() verdict {
 // The intended differences from the released rule.
 const (
 	stillHangs   = "the run of the previous period hangs"
+	lateRun      = "the previous period is still running, so the period before it decides"
 	longWithin   = "-within is longer than the period"
 	hiddenOutage = "the current period was never due, and the previous period cannot be read"
 )
@@ -109,6 +110,8 @@ func (s situation) reasonForChange(got health) string {
 	switch {
 	case s.deadlineIndex() > 1:
 		return longWithin
+	case s.isRunningLate(s.periods[1]) && got != healthy:
+		return lateRun
 	case s.periods[1].State == history.Running && got == unhealthy:
 		return stillHangs
 	case s.periods[0].State == "" && s.periods[1].State == history.Unknown && got == unknownHealth:
@@ -178,7 +181,11 @@ func TestTheHealthRuleDiffersFromTheReleasedRuleOnlyWhereIntended(t *testing.T) 
 	cases, changes := 0, map[string]int{}
 	for _, r := range rules(t) {
 		all := situations(r)
-		require.Equal(t, max(all[0].deadlineIndex()+1, 2), r.periods(), all[0])
+		needed := max(all[0].deadlineIndex()+1, 2)
+		if r.within == 0 {
+			needed = 3
+		}
+		require.Equal(t, needed, r.periods(), all[0])
 		for _, s := range all {
 			cases++
 			got, released := r.judge(s.entries()), s.releasedVerdict()
@@ -195,7 +202,7 @@ func TestTheHealthRuleDiffersFromTheReleasedRuleOnlyWhereIntended(t *testing.T) 
 			changes[reason]++
 		}
 	}
-	require.Len(t, changes, 3)
+	require.Len(t, changes, 4)
 	t.Logf("%d cases, with these changes: %v", cases, changes)
 }
 
