@@ -49,6 +49,17 @@ func TestEveryOptionOfGoRedisIsClassified(t *testing.T) {
 	}
 }
 
+// nodelist.ServerOptions copies the options of a Cluster by name.
+func TestClusterOptionsUseTheSameNamesAsOptions(t *testing.T) {
+	onlyForOneServer := []string{"Network", "Addr", "DB"}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[redis.Options]()) {
+		if slices.Contains(honoredOptions, field.Name) && !slices.Contains(onlyForOneServer, field.Name) {
+			same, _ := reflect.TypeFor[redis.ClusterOptions]().FieldByName(field.Name)
+			assert.Equal(t, field.Type, same.Type, "redis.ClusterOptions.%s of go-redis %s", field.Name, redis.Version())
+		}
+	}
+}
+
 // Reflection also covers the fields that later go-redis versions add.
 func TestOnlyDocumentedOptionsHaveAnEffect(t *testing.T) {
 	defaults := effectiveOptions(t, &redis.Options{})

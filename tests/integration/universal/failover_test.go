@@ -2,6 +2,7 @@ package universal_test
 
 import (
 	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -89,6 +90,30 @@ func TestIdleClientKeepsItsMasterWhileEverySentinelIsDown(t *testing.T) {
 
 		assert.NoError(t, lock.Release(t.Context()))
 	})
+}
+
+// A node tells the two refusals apart by that wrapping, which go-redis does not document.
+func TestGoRedisWrapsTheRefusalOfASentinelButNotOfAMaster(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	dial := func() error {
+		opt := g.Options()
+		opt.MaxRetries = -1
+		opt.ReadTimeout = fixture.Timeout
+		rdb := redis.NewFailoverClient(opt)
+		defer rdb.Close()
+		_, err := rdb.Options().Dialer(t.Context(), "tcp", rdb.Options().Addr)
+		require.Error(t, err)
+		return err
+	}
+
+	require.NoError(t, g.Master.Kill())
+	err := dial()
+	require.IsType(t, &net.OpError{}, err)
+	assert.ErrorContains(t, err, "dial tcp "+g.Master.Addr())
+
+	require.NoError(t, g.Sentinel.Kill())
+	assert.IsNotType(t, &net.OpError{}, dial())
 }
 
 func TestSoakIdleClientWithDefaultOptionsLocksWhileEverySentinelHangs(t *testing.T) {
