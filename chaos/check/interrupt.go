@@ -133,8 +133,11 @@ func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 	tickets := x.ticketDuties()
 	holds := func(i int) bool {
 		b := &x.Beliefs[i]
-		returned := max(b.To, b.Released, tickets[b.Token].detached) // when Release or Detach returned
-		return b.Client == c.Client && b.From <= c.To && c.To <= returned
+		ended := max(b.Released, tickets[b.Token].detached) // when Release or Detach returned
+		if ended == 0 && b.Ended == history.Release {
+			ended = x.nextCrash(b.Client, b.To) // that call was still running when its client crashed
+		}
+		return b.Client == c.Client && b.From <= c.To && c.To <= max(b.To, ended)
 	}
 	if slices.ContainsFunc(l.Beliefs, holds) {
 		return true
@@ -146,6 +149,16 @@ func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 		isOpen := set != c && set.Set != 0 && set.Client == c.Client && set.From <= c.To && c.To <= set.To
 		return isOpen && x.hadQuorum(c, set.From, x.keysByToken())
 	})
+}
+
+// nextCrash returns the time of the client's first crash at or after since, or 0 if there is none.
+func (x *index) nextCrash(client int, since time.Duration) time.Duration {
+	for i := range x.Events {
+		if e := &x.Events[i]; e.Kind == history.Crash && e.Client == client && e.At >= since {
+			return e.At
+		}
+	}
+	return 0
 }
 
 // hadQuorum reports whether a quorum of nodes stored c's lock for one token of c's client, between

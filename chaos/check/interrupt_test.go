@@ -64,6 +64,26 @@ func TestTheErrorOfACallThatRanOutOfTimeMustBeTrue(t *testing.T) {
 	}
 }
 
+func TestALocalHolderBlocksUntilItsReleaseReturnsOrItsClientCrashes(t *testing.T) {
+	const client = 1
+	for _, hasReturned := range []bool{false, true} {
+		s := down(3).with(reliable)
+		s.asks(5, client).holds(10, client, "a", 990)
+		s.asks(100, client)
+		s.releases(390, client, "a")
+		if hasReturned {
+			s.released(395, history.NoQuorum, 390)
+		}
+		s.fails(400, client, history.IsHeld, 0)
+		s.Events[len(s.Events)-1].Text = interrupt.KnownOutage
+		s.crashes(450, client)
+
+		checks := check.Judge(&s.calm(500).History, history.Floors{}).Checks
+		i := slices.IndexFunc(checks, func(o check.Outcome) bool { return o.Name == "errors at a deadline" })
+		require.Equal(t, hasReturned, checks[i].Status == check.Failed, "%v", s)
+	}
+}
+
 func TestASetWithSkipHeldNeedsTimeForEvidenceAfterWinningAName(t *testing.T) {
 	for _, test := range []struct {
 		name, option string
