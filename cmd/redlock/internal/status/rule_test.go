@@ -181,11 +181,7 @@ func TestTheHealthRuleDiffersFromTheReleasedRuleOnlyWhereIntended(t *testing.T) 
 	cases, changes := 0, map[string]int{}
 	for _, r := range rules(t) {
 		all := situations(r)
-		needed := max(all[0].deadlineIndex()+1, 2)
-		if r.within == 0 {
-			needed = 3
-		}
-		require.Equal(t, needed, r.periods(), all[0])
+		require.Equal(t, max(all[0].deadlineIndex()+1, 2), r.periods(), all[0])
 		for _, s := range all {
 			cases++
 			got, released := r.judge(s.entries()), s.releasedVerdict()
