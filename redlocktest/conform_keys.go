@@ -244,13 +244,15 @@ func markReplaces(s *subject) {
 		theirs := s.start(node.OpMark, key, newValue(), long).wait()
 		marked := time.Now()
 		a := s.start(node.OpMark, key, mine, 2*ttl).wait()
+		marker := s.release(key, newValue())
+		released := s.release(key, mine)
 		if time.Since(start) > almost(ttl) {
 			return false
 		}
 		s.expectForeign("mark of another's key", theirs, mine)
 		s.expect("mark of our key", a, node.VoteYes)
-		s.expectHolder(key, mine+node.MarkSuffix)
-		s.expect("release after the mark", s.release(key, mine), node.VoteForeign)
+		s.expectForeign("release with a value that nobody has", marker, mine+node.MarkSuffix)
+		s.expect("release after the mark", released, node.VoteForeign)
 		s.expectExpiry(key, marked, 2*ttl)
 		return true
 	})

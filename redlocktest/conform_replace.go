@@ -35,14 +35,24 @@ func replaceNeedsOld(s *subject) {
 	s.expect("replace of another value", replace(newValue(), long), node.VoteForeign)
 	s.expectHolder(key, first)
 
-	ttl, start := 150*time.Millisecond, time.Now()
-	a = replace(first, ttl)
-	s.expect("replace of the old value", a, node.VoteYes)
-	if !a.Replaced {
-		s.Error("replace of the old value does not set Answer.Replaced")
-	}
-	s.expect("release of the old value", s.release(key, first), node.VoteForeign)
-	s.expectExpiry(key, start, ttl)
+	s.briefly(func(ttl time.Duration) bool {
+		start := time.Now()
+		a = replace(first, ttl)
+		s.expect("replace of the old value", a, node.VoteYes)
+		if !a.Replaced {
+			s.Error("replace of the old value does not set Answer.Replaced")
+		}
+
+		released := s.release(key, first)
+		if time.Since(start) > almost(ttl) {
+			s.release(key, second)
+			s.expect("acquire after the release", s.acquire(key, first, long), node.VoteYes)
+			return false
+		}
+		s.expect("release of the old value", released, node.VoteForeign)
+		s.expectExpiry(key, start, ttl)
+		return true
+	})
 }
 
 func replaceNumbers(s *subject) {

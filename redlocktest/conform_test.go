@@ -23,7 +23,7 @@ func TestNodeConforms(t *testing.T) {
 
 func TestConnectionsToASlowNodeConform(t *testing.T) {
 	t.Parallel()
-	for _, latency := range []time.Duration{time.Millisecond, 60 * time.Millisecond} {
+	for _, latency := range []time.Duration{time.Millisecond, 60 * time.Millisecond, 200 * time.Millisecond} {
 		t.Run(latency.String(), func(t *testing.T) {
 			redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 				server := redlocktest.NewNode("node-1", nil)
