@@ -153,9 +153,9 @@ func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 
 // nextCrash returns the time of the client's first crash at or after since, or 0 if there is none.
 func (x *index) nextCrash(client int, since time.Duration) time.Duration {
-	for i := range x.Events {
-		if e := &x.Events[i]; e.Kind == history.Crash && e.Client == client && e.At >= since {
-			return e.At
+	for _, crash := range x.disrupted.crash[client] {
+		if crash.From >= since {
+			return crash.From
 		}
 	}
 	return 0
