@@ -204,7 +204,7 @@ func (c *checker) atomicExpiry() []check.Outcome {
 
 	const text = "the lock creates its key and sets the TTL in separate commands"
 	c.mark(gap, text, explanation)
-	// A rule shows only its first breach, and the cause says more than a key that was left without a TTL.
+	// A rule shows only its first breach, so put this cause before its effect, a key without a TTL.
 	c.breaches = slices.Insert(c.breaches, 0, breach)
 	return []check.Outcome{atomicExpiry.is(check.Failed, text)}
 }

@@ -127,8 +127,9 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	return c
 }
 
-// disproves reports whether success and failure are records of the same run with those results. At
-// the attempt limit, a holder that cannot see the result of a run presumes that the run has failed.
+// disproves reports whether success records that a run has succeeded, and failure records that the
+// same run has failed. Both can exist, because at the attempt limit, a holder that cannot see the
+// result of a run presumes that the run has failed.
 func disproves(success, failure token.Value) bool {
 	r := In(success)
 	return r != "" && !r.Failed() && In(failure).Failed() && success.Token() == failure.Token()

@@ -92,7 +92,8 @@ func TestIdleClientKeepsItsMasterWhileEverySentinelIsDown(t *testing.T) {
 	})
 }
 
-// A node tells the two refusals apart by that wrapping, which go-redis does not document.
+// A node uses the wrapping of the error to tell which server has refused the connection. go-redis does
+// not document that wrapping.
 func TestGoRedisWrapsTheRefusalOfASentinelButNotOfAMaster(t *testing.T) {
 	t.Parallel()
 	g := sentinel.Start(t, process.Config{})
