@@ -1,3 +1,3 @@
 # shellcheck shell=bash
 # The commit of the newest release, for .ci/api and .ci/behavior.
-newest=f63b5ae7
+newest=f69fd0a1

@@ -22,7 +22,7 @@ import (
 func TestSoakReleasesAndTheCurrentVersionShareAContendedLock(t *testing.T) {
 	soak.Only(t)
 	files := map[string]string{}
-	for _, commit := range []string{"301a50e", "1bca0070", "f63b5ae7"} {
+	for _, commit := range []string{"301a50e", "1bca0070", "f69fd0a1"} {
 		overlayRelease(t, files, commit)
 	}
 	overlay := filepath.Join(t.TempDir(), "overlay.json")

@@ -28,7 +28,7 @@ func TestAProgramForTheReleasedHarnessGetsTheSameResults(t *testing.T) {
 		return string(stdout), files
 	}
 	output, files := run(workingTree)
-	for _, commit := range []string{"301a50e", "f63b5ae7"} {
+	for _, commit := range []string{"301a50e", "f69fd0a1"} {
 		oldOutput, oldFiles := run(checkout(t, commit))
 		assert.Equal(t, oldOutput, output, commit)
 		assert.Contains(t, oldFiles, "history.jsonl", commit)

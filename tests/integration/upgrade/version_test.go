@@ -23,7 +23,7 @@ type release struct {
 
 var (
 	// releases has the newest release of each stored format.
-	releases   = []release{{"e71536b", 1}, {"2e577bd", 2}, {"301a50e", 3}, {"f63b5ae7", 4}}
+	releases   = []release{{"e71536b", 1}, {"2e577bd", 2}, {"301a50e", 3}, {"f69fd0a1", 4}}
 	unreleased = release{"current", 4}
 )
 

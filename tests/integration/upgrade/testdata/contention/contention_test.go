@@ -21,7 +21,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 	v301a50e "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/301a50e"
-	vf63b5ae7 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/f63b5ae7"
+	vf69fd0a1 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/f69fd0a1"
 )
 
 const (
@@ -69,7 +69,7 @@ func TestAMixedFleetIsFairAndNoSlowerThanAnOldFleet(t *testing.T) {
 	}{
 		{"301a50e", versionOf(v301a50e.New), 1},
 		// This release is as fast as the current version, so jitter decides which fleet is ahead.
-		{"f63b5ae7", versionOf(vf63b5ae7.New), 0.98},
+		{"f69fd0a1", versionOf(vf69fd0a1.New), 0.98},
 	} {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
