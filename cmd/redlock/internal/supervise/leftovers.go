@@ -1,0 +1,80 @@
+//go:build unix
+
+package supervise
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// autoState is the guard's state for the policy Auto. It describes the processes that remain after the
+// command's main process has exited.
+type autoState struct {
+	terminated bool          // all of them have got SIGTERM
+	graceEnd   time.Duration // one grace period after that SIGTERM, or else after the main process's exit
+	reported   bool          // the program knows which of them have outlasted graceEnd
+}
+
+// handleLeftovers applies the policy for leftover processes, and reports whether the guard can exit
+// even though some of them may remain.
+func (r *run) handleLeftovers(now time.Duration) bool {
+	switch {
+	case r.Leftovers == Await:
+		return false
+	case r.Leftovers == Kill:
+		r.stop(ByItself)
+		return false
+	case slices.ContainsFunc(r.processes(), isOrphanedGuard):
+		// A nested redlock has died. Its job is a part of this command, and its guard exits as soon as
+		// it has stopped that job.
+		return false
+	case r.Leftovers == Auto && tracksDescendants && (r.terminating || wasKilled(r.result.Status)):
+		// The command did not finish, so the remaining processes may be doing its work, as under "su -c".
+		r.terminateLeftovers(now)
+		return false
+	default:
+		return !r.terminating || len(r.members()) == 0
+	}
+}
+
+// terminateLeftovers sends SIGTERM to the remaining processes when it is due, and reports those that
+// ignore a signal. It never sends SIGKILL, which would cut a cleanup short.
+func (r *run) terminateLeftovers(now time.Duration) {
+	switch {
+	case r.auto.terminated:
+		r.reportLingering(now, r.processes())
+	case r.terminating && len(r.members()) > 0:
+		// The group has got the forwarded signal, and may be stopping its children in order.
+		r.reportLingering(now, r.members())
+	case !r.terminating && now < r.auto.graceEnd:
+		// A log filter may be writing a crash's last lines, or a child may be cleaning up after Ctrl-C.
+	default:
+		r.terminateAll()
+		r.auto = autoState{terminated: true, graceEnd: now + r.Grace}
+	}
+}
+
+// reportLingering tells the program, once per grace period, which signalled processes have outlasted it.
+func (r *run) reportLingering(now time.Duration, signalled []Process) {
+	if now < r.auto.graceEnd || r.auto.reported || len(signalled) == 0 {
+		return
+	}
+	r.auto.reported = true
+
+	// The write can block while the program is paused, and the deadline must still be enforced.
+	go func() { _ = r.reports.Encode(report{Lingering: signalled}) }()
+}
+
+// wasKilled reports whether a signal ended a process, or the child for which a shell exits with
+// 128 + n. Higher statuses, such as the 255 of ssh, are ordinary failures.
+func wasKilled(s syscall.WaitStatus) bool {
+	return s.Signaled() || s.ExitStatus() >= 129 && s.ExitStatus() <= 159
+}
+
+// isOrphanedGuard reports whether p is a guard that this process has adopted.
+func isOrphanedGuard(p Process) bool {
+	return p.parent == os.Getpid() && strings.HasPrefix(p.Command, guardName+" ")
+}
