@@ -68,7 +68,7 @@ func (h *host) write(name, content string) string {
 
 // relocate moves the manual's paths below the host's root.
 func (h *host) relocate(text string) string {
-	for _, directory := range []string{"/etc/redlock/", "/opt/", "/usr/local/bin", "/var/lib/prometheus/"} {
+	for _, directory := range []string{"/etc/redlock/", "/opt/", "/usr/local/bin", "/var/backups/", "/var/lib/prometheus/"} {
 		text = strings.ReplaceAll(text, directory, h.root+directory)
 	}
 	return text
