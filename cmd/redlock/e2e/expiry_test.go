@@ -40,6 +40,22 @@ func TestJobOfALockThatIsTakenAwayIsEnded(t *testing.T) {
 	assert.Equal(t, "runs\nasked\n", c.output())
 }
 
+func TestAnUnlockedHolderDoesNotClaimToRetry(t *testing.T) {
+	masters := start(t)
+	c := masters.expiringScript(t, "echo runs; exec sleep 600", "run").start()
+	c.awaitJob(t)
+	eventually(t, "every node has the lock", func() bool { return masters.holds(t, "lock") == len(masters) })
+	value, _, err := masters[0].Get("lock")
+	require.NoError(t, err)
+	unlock := masters.command(t, "unlock", "lock", "-token", value, "-yes", "-reason", "a test", "-even-if-alive", "-delay", "1ms")
+	require.Zero(t, unlock.run())
+
+	t.Parallel()
+	assert.Equal(t, 76, c.end())
+	assert.Contains(t, c.errors(), "lock lost")
+	assert.NotContains(t, c.errors(), "retrying")
+}
+
 func TestAnOverdueJobGetsSIGTERMOnlyOnce(t *testing.T) {
 	masters := start(t)
 	c := masters.expiringScript(t, "trap 'echo asked' TERM; echo runs; while :; do sleep 1; done", "run").start()
