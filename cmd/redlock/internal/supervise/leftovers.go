@@ -10,12 +10,16 @@ import (
 	"time"
 )
 
+// forwardDelay is the time that the program gets to forward a signal that has already made the command
+// exit. systemd, for example, signals all processes at once, and a script's trap can exit at once.
+const forwardDelay = 50 * time.Millisecond
+
 // autoState is the guard's state for the policy Auto. It describes the processes that remain after the
 // command's main process has exited.
 type autoState struct {
 	terminated bool          // all of them have got SIGTERM
-	graceEnd   time.Duration // one grace period after that SIGTERM, or else after the main process's exit
-	reported   bool          // the program knows which of them have outlasted graceEnd
+	since      time.Duration // the time of that SIGTERM, or else of the main process's exit
+	reported   bool          // lingering processes have been reported since then
 }
 
 // handleLeftovers applies the policy for leftover processes, and reports whether the guard can exit
@@ -31,35 +35,40 @@ func (r *run) handleLeftovers(now time.Duration) bool {
 		// A nested redlock has died. Its job is a part of this command, and its guard exits as soon as
 		// it has stopped that job.
 		return false
-	case r.Leftovers == Auto && tracksDescendants && (r.terminating || wasKilled(r.result.Status)):
-		// The command did not finish, so the remaining processes may be doing its work, as under "su -c".
-		r.terminateLeftovers(now)
-		return false
+	case r.Leftovers == Auto && tracksDescendants:
+		return r.handleAuto(now)
 	default:
 		return !r.terminating || len(r.members()) == 0
 	}
 }
 
-// terminateLeftovers sends SIGTERM to the remaining processes when it is due, and reports those that
-// ignore a signal. It never sends SIGKILL, which would cut a cleanup short.
-func (r *run) terminateLeftovers(now time.Duration) {
+// handleAuto is handleLeftovers for the policy Auto. It never sends SIGKILL, which would cut a cleanup
+// short.
+func (r *run) handleAuto(now time.Duration) bool {
+	waited := now - r.auto.since
+	if !r.terminating && !wasKilled(r.result.Status) {
+		return waited >= forwardDelay
+	}
+
+	// The command did not finish, so the remaining processes may be doing its work, as under "su -c".
 	switch {
 	case r.auto.terminated:
-		r.reportLingering(now, r.processes())
+		r.reportLingering(waited, r.processes())
 	case r.terminating && len(r.members()) > 0:
 		// The group has got the forwarded signal, and may be stopping its children in order.
-		r.reportLingering(now, r.members())
-	case !r.terminating && now < r.auto.graceEnd:
+		r.reportLingering(waited, r.members())
+	case !r.terminating && waited < r.Grace:
 		// A log filter may be writing a crash's last lines, or a child may be cleaning up after Ctrl-C.
 	default:
 		r.terminateAll()
-		r.auto = autoState{terminated: true, graceEnd: now + r.Grace}
+		r.auto = autoState{terminated: true, since: now}
 	}
+	return false
 }
 
-// reportLingering tells the program, once per grace period, which signalled processes have outlasted it.
-func (r *run) reportLingering(now time.Duration, signalled []Process) {
-	if now < r.auto.graceEnd || r.auto.reported || len(signalled) == 0 {
+// reportLingering tells the program once which processes have outlasted a signal by the grace period.
+func (r *run) reportLingering(waited time.Duration, signalled []Process) {
+	if waited < r.Grace || r.auto.reported || len(signalled) == 0 {
 		return
 	}
 	r.auto.reported = true

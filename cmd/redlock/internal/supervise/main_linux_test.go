@@ -30,3 +30,15 @@ func TestAGuardWaitsForTheGuardOfANestedProgramThatHasDied(t *testing.T) {
 		assert.True(t, r.step(), "%s has exited", name)
 	}
 }
+
+func TestAGuardWaitsForASignalThatIsStillBeingForwarded(t *testing.T) {
+	r := run{Command: Command{Leftovers: Auto}}
+	r.noteExit(0)
+	exit := r.auto.since
+
+	assert.False(t, r.handleLeftovers(exit+time.Millisecond))
+	assert.True(t, r.handleLeftovers(exit+forwardDelay))
+
+	r.terminating = true
+	assert.False(t, r.handleLeftovers(exit+forwardDelay))
+}
