@@ -2,7 +2,6 @@ package e2e_test
 
 import (
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -98,15 +97,11 @@ func TestTheConvertedCrontabLineRetriesAFailureWithoutAPing(t *testing.T) {
 	}
 }
 
-func TestTheManualsTrapMakesAFailingScriptWaitForItsWork(t *testing.T) {
-	masters := start(t)
-	trap := regexp.MustCompile("`(trap .*?)`").FindStringSubmatch(recipe.File(t, oncePage))
-	require.NotNil(t, trap)
+func TestLeftoversWaitCoversAScriptThatFailsBeforeItsWait(t *testing.T) {
+	script := `exec > >(cat); (sleep 0.2; echo finished) & (exit 3); wait $!`
+	c := start(t).command(t, "run", "-leftovers", "wait", "lock", "bash", "-ec", script)
 
-	for _, shell := range []string{"sh", "bash"} {
-		c := masters.command(t, "run", "lock", shell, "-ec", trap[1]+"; (sleep 0.2; echo finished) & (exit 3); echo next step")
-		assert.Equal(t, 3, c.run(), shell)
-		assert.Equal(t, "finished\n", c.output(), shell)
-		assert.Empty(t, c.errors(), shell)
-	}
+	assert.Equal(t, 3, c.run())
+	assert.Equal(t, "finished\n", c.output())
+	assert.Empty(t, c.errors())
 }
