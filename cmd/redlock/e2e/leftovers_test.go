@@ -24,12 +24,6 @@ func scriptAround(work ...string) []string {
 	return append([]string{"sh", "-c", `"$@"; echo second step`, "sh"}, work...)
 }
 
-// underXargs returns a job that runs the work as a child of xargs. Unlike a shell, xargs dies of Ctrl-C
-// without waiting for its child.
-func underXargs(work ...string) []string {
-	return append([]string{"xargs", "-a", "/dev/null"}, work...)
-}
-
 // jobOf returns the process id of the job's main process.
 func jobOf(c *call) int { return children(guardOf(c))[0] }
 
@@ -164,15 +158,15 @@ func TestAProcessThatIgnoresSIGTERMKeepsTheLockAndIsLoggedOnce(t *testing.T) {
 // The terminal does not send Ctrl-C to a process in another session.
 func TestCtrlCReachesAProcessThatKeepsTheLock(t *testing.T) {
 	masters := start(t)
-	c := masters.command(t, runWithShortGrace("lock", underXargs("setsid", "sh", "-c", survivor)...)...)
+	c := masters.command(t, runWithShortGrace("lock", scriptAround("setsid", "sh", "-c", survivor)...)...)
 	c.onTerminal()
 	eventually(t, "the job runs", c.shows("\n"))
 
-	c.types("\x03")
+	require.NoError(t, syscall.Kill(jobOf(c), syscall.SIGKILL))
 	eventually(t, "redlock logs the process", c.shows(lingers))
 	c.types("\x03")
 
-	assert.Equal(t, int(syscall.SIGINT)-256, c.end())
+	assert.Equal(t, 137, c.end())
 	masters.assertReleased(t)
 }
 
@@ -241,7 +235,8 @@ func TestAChildCanCleanUpAfterCtrlC(t *testing.T) {
 	masters := start(t)
 	log := filepath.Join(t.TempDir(), "log")
 	child := `trap 'sleep 0.3; echo cleaned up >"$0"; exit' INT; echo runs; while :; do sleep 0.01; done`
-	c := masters.command(t, append([]string{"run", "-grace", "1m", "lock"}, underXargs("sh", "-c", child, log)...)...)
+	// Unlike a shell, xargs dies of Ctrl-C without waiting for its child.
+	c := masters.command(t, "run", "-grace", "1m", "lock", "xargs", "-a", "/dev/null", "sh", "-c", child, log)
 	c.onTerminal()
 	eventually(t, "the job runs", c.shows("runs"))
 
@@ -261,6 +256,8 @@ func TestALogFilterWritesTheLastLineOfACrash(t *testing.T) {
 }
 
 func TestADaemonSurvivesUnlessASignalEndsTheJob(t *testing.T) {
+	// The script prints the daemon's process id once the daemon has its own session.
+	const script = `echo $(setsid -f sh -c 'echo $$; exec sleep 600 >/dev/null'); exit $0`
 	masters := start(t)
 	for _, c := range []struct {
 		policy   string
@@ -279,7 +276,7 @@ func TestADaemonSurvivesUnlessASignalEndsTheJob(t *testing.T) {
 		{policy: "warn", status: 137, survives: true},
 	} {
 		t.Run(fmt.Sprint(c.policy, c.status), func(t *testing.T) {
-			job := masters.command(t, runWithShortGrace("lock", "sh", "-c", `setsid sleep 600 & echo $!; exit $0`, strconv.Itoa(c.status))...)
+			job := masters.command(t, runWithShortGrace("lock", "sh", "-c", script, strconv.Itoa(c.status))...)
 			job.cmd.Env = append(job.cmd.Env, "REDLOCK_LEFTOVERS="+c.policy)
 
 			assert.Equal(t, c.status, job.run())

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// forwardDelay is the time that the program gets to forward a signal that has already made the command
-// exit. systemd, for example, signals all processes at once, and a script's trap can exit at once.
+// forwardDelay is how long the guard waits for a forwarded signal before it leaves processes behind. If
+// all processes of a service get SIGTERM, a script's trap can exit before the program has forwarded it.
 const forwardDelay = 50 * time.Millisecond
 
 // autoState is the guard's state for the policy Auto. It describes the processes that remain after the
