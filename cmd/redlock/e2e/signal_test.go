@@ -56,7 +56,7 @@ func TestLockIsHeldUntilTheJobHasEnded(t *testing.T) {
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 
 	assert.Equal(t, 3, c.end())
-	assert.Regexp(t, "^(lock on [23]\n){21}$", c.output())
+	assert.Regexp(t, heldUntilTheEnd, c.output())
 	masters.assertReleased(t)
 }
 

@@ -51,12 +51,12 @@ func (r *run) handleAuto(now time.Duration) bool {
 	}
 
 	// The command did not finish, so the remaining processes may be doing its work, as under "su -c".
-	switch {
+	switch targets := r.signalTargets(); {
 	case r.auto.terminated:
-		r.reportLingering(waited, r.processes())
-	case r.terminating && len(r.members()) > 0:
+		r.reportLingering(waited, targets)
+	case r.terminating && len(targets) > 0:
 		// The group has got the forwarded signal, and may be stopping its children in order.
-		r.reportLingering(waited, r.members())
+		r.reportLingering(waited, targets)
 	case !r.terminating && waited < r.Grace:
 		// A log filter may be writing a crash's last lines, or a child may be cleaning up after Ctrl-C.
 	default:

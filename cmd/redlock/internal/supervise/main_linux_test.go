@@ -22,7 +22,7 @@ func TestAGuardWaitsForTheGuardOfANestedProgramThatHasDied(t *testing.T) {
 		_, err = output.Read(make([]byte, 1)) // the child now has its command line
 		require.NoError(t, err)
 
-		r := run{Command: Command{Until: Now() + time.Hour}, ended: true}
+		r := run{Command: Command{Until: Now() + time.Hour}, result: Result{Exited: true}}
 		assert.Equal(t, !waits, r.step(), name)
 
 		require.NoError(t, input.Close())
