@@ -11,7 +11,7 @@ import (
 )
 
 // forwardDelay is how long the guard waits for a forwarded signal before it leaves processes behind. If
-// all processes of a service get SIGTERM, a script's trap can exit before the program has forwarded it.
+// all processes of a service get SIGTERM, a script can exit before the program has forwarded the signal.
 const forwardDelay = 50 * time.Millisecond
 
 // autoState is the guard's state for the policy Auto. It describes the processes that remain after the
@@ -77,8 +77,8 @@ func (r *run) reportLingering(waited time.Duration, signalled []Process) {
 	go func() { _ = r.reports.Encode(report{Lingering: signalled}) }()
 }
 
-// wasKilled reports whether a signal ended a process, or the child for which a shell exits with
-// 128 + n. Higher statuses, such as the 255 of ssh, are ordinary failures.
+// wasKilled reports whether a signal ended a process or its child. A shell exits with 128 + n if
+// signal n has killed its child. Higher statuses, such as the 255 of ssh, are ordinary failures.
 func wasKilled(s syscall.WaitStatus) bool {
 	return s.Signaled() || s.ExitStatus() >= 129 && s.ExitStatus() <= 159
 }
