@@ -300,6 +300,7 @@ func newClient(nodes []node.Node, o Options, timeout lease.Timeout) (*Client, er
 
 	redisnode.SetPatient(nodes, timeout.IsLong())
 	c := &Client{opts: o, timeout: timeout, hasCluster: redisnode.Distinguish(nodes), locks: make(map[string]*Lock)}
+	c.renewals.Slots, c.repairs.Slots = maxRenewals, maxConfirmations
 	c.nodes = nodeset.New(nodes, nodeset.Config{
 		NodeTimeout: timeout.Node, ReplyTimeout: timeout.Reply, ConnectTimeout: o.ConnectTimeout,
 		Clock: o.Clock, MaxLocalDelay: MaxLocalDelay, RestartWindow: window,
@@ -308,6 +309,7 @@ func newClient(nodes []node.Node, o Options, timeout lease.Timeout) (*Client, er
 	})
 	c.scheduler = retry.New(c.nodes, trace.retryHooks(c.nodes.Quorum))
 	c.keys.Nodes, c.keys.Hooks = c.nodes, trace.keyHooks(c.scheduler)
+	c.keys.Hooks.Refused = c.onRefused
 	c.keys.PingSpec = c.pingSpec
 	if o.Fencing {
 		c.keys.Counters = o.key(lockkey.CountersName)

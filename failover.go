@@ -17,7 +17,7 @@ import (
 // The successor's keys would then expire while their locks are still valid.
 
 const (
-	// maxConfirmations limits the concurrent extensions that follow a failover.
+	// maxConfirmations limits the concurrent confirmations after a failover, and those of early repairs.
 	maxConfirmations = 256
 
 	// The backoff after failed confirmations doubles between these values. It must stay short, because
@@ -73,7 +73,7 @@ func confirmEach(ctx context.Context, locks []*Lock) (pending []*Lock) {
 	group.SetLimit(maxConfirmations)
 	for i, l := range locks {
 		group.Go(func() error {
-			errs[i] = l.confirm(ctx)
+			errs[i] = l.confirmAfterFailover(ctx)
 			return nil
 		})
 	}
@@ -87,9 +87,8 @@ func confirmEach(ctx context.Context, locks []*Lock) (pending []*Lock) {
 	return pending
 }
 
-// confirm extends the lock's keys so that they outlast its current validity, or ends the lock if they
-// are gone. It does not prolong the lock, so it does not affect the keep-alive schedule or its limits.
-func (l *Lock) confirm(ctx context.Context) error {
+// confirmAfterFailover confirms the lock once no extension is running.
+func (l *Lock) confirmAfterFailover(ctx context.Context) error {
 	semaphore := l.joinExtenders()
 	defer l.leaveExtenders()
 	semaphore <- struct{}{} // a running extension may still succeed on the former master
@@ -97,12 +96,5 @@ func (l *Lock) confirm(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-
-	state := l.state()
-	terms, err := l.opts.terms(state.TTL)
-	if err != nil {
-		return err
-	}
-	terms.Cover = state.End
-	return l.tryExtend(ctx, terms, true)
+	return l.confirm(ctx)
 }

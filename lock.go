@@ -34,6 +34,8 @@ type Lock struct {
 	timer  clock.Timer // fires at or before lease.LostAt and the next renewal
 	reason error       // why the lock is no longer held, or nil
 
+	repairTimer clock.Timer // nil unless a node has refused the key; see scheduleRepair
+
 	done    chan struct{}              // see Done; created on demand
 	cancels []*context.CancelCauseFunc // cancel the contexts that end with the lock
 
@@ -60,17 +62,25 @@ type Lock struct {
 
 // newLock returns a held lock, or false if the client is shutting down or closed.
 func (a *acquisition) newLock(key *lockkey.Key, state lease.State, opts *Options, place retry.Place) (*Lock, bool) {
-	c := a.client
-	l := &Lock{client: c, opts: opts, key: key, place: place, lease: state, ownTimeout: a.timeout.isOwn}
-	l.mu.Lock() // once l is registered, Close can find it
-	defer l.mu.Unlock()
-	l.timer = c.nodes.Clock.AfterFunc(state.LostAt-state.Since, l.onTimer)
-	if !c.register(l) {
-		l.reason = errClosed // keeps a timer that has already fired from reporting a loss
-		l.timer.Stop()
+	l := &Lock{client: a.client, opts: opts, key: key, place: place, lease: state, ownTimeout: a.timeout.isOwn}
+	if !l.start() {
 		return nil, false
 	}
+	key.WatchRefusals()
 	return l, true
+}
+
+// start sets the lock's timer and registers the lock, unless the client is shutting down or closed.
+func (l *Lock) start() bool {
+	l.mu.Lock() // once l is registered, Close can find it
+	defer l.mu.Unlock()
+	l.timer = l.client.nodes.Clock.AfterFunc(l.lease.LostAt-l.lease.Since, l.onTimer)
+	if !l.client.register(l) {
+		l.reason = errClosed // keeps a timer that has already fired from reporting a loss
+		l.timer.Stop()
+		return false
+	}
+	return true
 }
 
 func (l *Lock) valid() bool { return l != nil && l.key != nil }
@@ -294,6 +304,7 @@ func (l *Lock) endAndUnlock(class error, causes ...error) error {
 		l.scheduleCleanupLocked()
 	}
 	l.timer.Stop()
+	l.stopRepairTimerLocked()
 	if l.done != nil {
 		close(l.done)
 	}

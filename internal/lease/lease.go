@@ -32,6 +32,9 @@ func DefaultMargin(ttl time.Duration) time.Duration { return min(ttl/10, time.Se
 // by the client's clock.
 func (t Terms) KeyLife() time.Duration { return t.TTL + t.Drift }
 
+// Prolongs reports whether an extension with these terms may move the end of the validity.
+func (t Terms) Prolongs() bool { return t.Cover == 0 }
+
 // Clamp shortens t so that an extension sent now ends at t.Cover or by t.Limit. The margin is unchanged,
 // because the holder needs as long to stop. Clamp returns false if too little time is left.
 func (t Terms) Clamp(now time.Duration, terms TermsFunc) (Terms, bool) {

@@ -145,19 +145,34 @@ func TestRetriesSpeedUpBeforeTheLoss(t *testing.T) {
 	}
 }
 
+func TestRepairsAreDueWheneverTheAgeHasDoubledForAThirdOfTheTTL(t *testing.T) {
+	for ttl, want := range map[time.Duration][]time.Duration{
+		400 * ms:         {250 * ms},
+		3 * time.Second:  {250 * ms, 500 * ms},
+		30 * time.Second: {250 * ms, 500 * ms, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second},
+	} {
+		state := State{Since: time.Hour, TTL: ttl}
+		var ages []time.Duration
+		for at, ok := state.NextRepair(state.Since); ok; at, ok = state.NextRepair(at) {
+			ages = append(ages, at-state.Since)
+		}
+		assert.Equal(t, want, ages, "TTL %v", ttl)
+	}
+}
+
 func TestLimiterReservesSlotsAndQueuesByDeadline(t *testing.T) {
-	var l Limiter[string]
+	l := Limiter[string]{Slots: 512}
 	begin := func(item string, left time.Duration) bool { return l.Begin(item, time.Hour+left, time.Hour, ms) }
-	for range maxRenewals {
+	for range l.Slots {
 		require.True(t, begin("", time.Minute))
 	}
 	require.False(t, begin("last", time.Minute))
 	require.False(t, begin("second", urgentTimeouts*ms))
-	for range urgentRenewals {
+	for range urgentSlots {
 		require.True(t, begin("", ms))
 	}
 	require.False(t, begin("first", ms))
-	for range urgentRenewals {
+	for range urgentSlots {
 		_, ok := l.End()
 		require.False(t, ok, "a reserved slot is not passed on")
 	}

@@ -7,31 +7,29 @@ import (
 	"github.com/quorumlock/redlock/internal/minheap"
 )
 
+// A lock that would be lost within urgentTimeouts node timeouts may use one of urgentSlots
+// additional slots, so that it does not wait for long-lived locks.
 const (
-	// maxRenewals limits a client's concurrent renewals. Locks that were acquired together
-	// are due together, and the limit lets the most urgent go first.
-	maxRenewals = 512
-
-	// A lock that would be lost within urgentTimeouts node timeouts may use one of
-	// urgentRenewals additional slots, so that it does not wait for long-lived locks.
-	urgentRenewals = 128
+	urgentSlots    = 128
 	urgentTimeouts = 20
 )
 
-// A Limiter limits concurrent renewals, and queues the others by deadline. It is safe for
-// concurrent use. The zero Limiter is ready.
+// A Limiter limits concurrent extensions, and queues the others by deadline. It is safe for
+// concurrent use.
 type Limiter[T any] struct {
+	Slots int // the limit for items that are not urgent; must be set before the first use
+
 	mu      sync.Mutex
 	running int             // guarded by mu
 	waiting minheap.Heap[T] // guarded by mu
 }
 
-// Begin reports whether item may be renewed now. If so, the caller must call End afterward.
+// Begin reports whether item may be extended now. If so, the caller must call End afterward.
 // Otherwise a later call of End returns item.
 func (l *Limiter[T]) Begin(item T, deadline, now, nodeTimeout time.Duration) bool {
-	limit := maxRenewals
+	limit := l.Slots
 	if deadline-now < urgentTimeouts*nodeTimeout {
-		limit += urgentRenewals
+		limit += urgentSlots
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,11 +41,11 @@ func (l *Limiter[T]) Begin(item T, deadline, now, nodeTimeout time.Duration) boo
 	return true
 }
 
-// End ends a renewal. If it returns an item, the caller must renew that and call End again.
+// End ends an extension. If it returns an item, the caller must extend that and call End again.
 func (l *Limiter[T]) End() (next T, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting.Len() == 0 || l.running > maxRenewals {
+	if l.waiting.Len() == 0 || l.running > l.Slots {
 		l.running--
 		return next, false
 	}

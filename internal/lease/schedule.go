@@ -7,6 +7,10 @@ const (
 	MinWindow = 2 * time.Millisecond
 
 	minRetryDelay = 5 * time.Millisecond
+
+	// firstRepair gives the losers of a contended start time to roll back, and spares short holds the
+	// cost of a repair.
+	firstRepair = 250 * time.Millisecond
 )
 
 // Limits are the keep-alive settings of a lock; see redlock.KeepAliveOptions.
@@ -91,4 +95,15 @@ func (s *Schedule) interval(t Terms) time.Duration {
 		return every
 	}
 	return t.Interval()
+}
+
+// NextRepair returns when to repair the nodes that have refused the lock's key: at the age of
+// firstRepair, and then whenever the age has doubled. ok is false if that would be after a third of the
+// TTL, when ordinary extensions take over.
+func (s *State) NextRepair(now time.Duration) (at time.Duration, ok bool) {
+	age := firstRepair
+	for s.Since+age <= now {
+		age *= 2
+	}
+	return s.Since + age, age == firstRepair || age < s.TTL/3
 }
