@@ -11,7 +11,8 @@
 // A search begins at -model.seed and stops at the first failure, unless -model.all is set.
 //
 // TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,
-// while nodes restart and are flushed.
+// while nodes restart and are flushed. In TestModelWithSimultaneousStarts, all callers start the same
+// job at once, and a minority of the nodes fails during that job.
 //
 // A failure prints the operations and the commands that the nodes received, up to the violation.
 // It also prints its seed, which determines the configuration, the faults and each caller's

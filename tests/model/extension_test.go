@@ -60,7 +60,7 @@ func (m *lockModel) mustBeRenewedLocked(h *modelHold) bool {
 }
 
 // wasExtendableLocked reports whether a quorum of nodes has had the key of h, and has answered its
-// client in time, without interruption since start.
+// client in time, without interruption since start. A node whose repair was missed counts as having the key.
 func (m *lockModel) wasExtendableLocked(h *modelHold, start time.Duration) bool {
 	faultsEnded := max(start-m.scenario.settle(), 0) // see healthyNodes
 	if m.latest[h.call.name] != h || h.call.process.hasPausedSince(faultsEnded) {
@@ -70,7 +70,8 @@ func (m *lockModel) wasExtendableLocked(h *modelHold, start time.Duration) bool 
 	m.sampleLocked()
 	voters := 0
 	for i := range m.nodes {
-		if m.isHealthyLocked(i, faultsEnded) && h.missingAt[i] < max(start, h.since) {
+		hasKey := h.missingAt[i] < max(start, h.since) || h.missedRepair[i] && !h.erased
+		if hasKey && m.isHealthyLocked(i, faultsEnded) {
 			voters++
 		}
 	}

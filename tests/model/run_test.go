@@ -40,6 +40,9 @@ var modelGuardedFeatures = []string{
 	"extension after a fault", "keep-alive after a fault", "MinHold after a fault",
 }
 
+// modelSimultaneousFeatures is like modelFeatures, for the simultaneous starts.
+var modelSimultaneousFeatures = []string{"refused holder", "repair", "node fault", "skip", "queue grant", "fencing token"}
+
 const modelFeatureFloor = 5
 
 // TestModel runs random combinations of the public API's features in simulated time, and
@@ -49,6 +52,12 @@ func TestModel(t *testing.T) { runModel(t, newModelScenario, modelFeatures) }
 // TestModelWithBothGuards is like TestModel, but any number of nodes may restart, and one node is
 // flushed per guard window.
 func TestModelWithBothGuards(t *testing.T) { runModel(t, newGuardedScenario, modelGuardedFeatures) }
+
+// TestModelWithSimultaneousStarts is like TestModel, but all callers start together, and a minority of
+// the nodes fails during the winner's job.
+func TestModelWithSimultaneousStarts(t *testing.T) {
+	runModel(t, newSimultaneousScenario, modelSimultaneousFeatures)
+}
 
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {
 	features := map[string]int{}

@@ -54,6 +54,7 @@ type modelScenario struct {
 	stale    bool // keys without a holder appear on a minority
 	erasures bool // nodes lose the keys of held locks
 	guards   bool // clients use both guards; nodes restart, and one is flushed per guard window
+	together bool // all callers start one job at once, and the only node fault hits a minority during that job
 }
 
 func newModelScenario(seed uint64) modelScenario {
@@ -79,6 +80,15 @@ func newGuardedScenario(seed uint64) modelScenario {
 	s := newModelScenario(seed)
 	s.guards, s.erasures = true, false
 	s.nodes = max(s.nodes, 3) // the loss guard needs more than one node
+	return s
+}
+
+// newSimultaneousScenario returns a scenario in which several servers start the same job.
+func newSimultaneousScenario(seed uint64) modelScenario {
+	s := newModelScenario(seed)
+	s.together, s.faults = true, true
+	s.down, s.slow, s.restarts, s.erasures, s.stream = false, false, false, false, false
+	s.nodes = max(s.nodes, 3) // one node has no minority that could fail
 	return s
 }
 

@@ -72,6 +72,8 @@ type modelHold struct {
 	erased     bool // a node has lost the key
 	quorumLost bool // the erased keys left no quorum that lasts until the deadline
 	seemsLost  bool // at the release, a quorum had the key only by a repair that the client could not confirm
+
+	missedRepair map[int]bool // see noteMissedRepairs; guarded by lockModel.mu
 }
 
 func (h *modelHold) String() string {
@@ -144,8 +146,9 @@ func (m *lockModel) onAcquireDone(ctx context.Context, i redlock.AcquireDoneInfo
 
 	h := &modelHold{
 		call: call, token: i.Token, value: i.Token + "/" + call.process.name, fence: i.Fence, since: m.log.now(),
-		freed: map[int]bool{}, missingAt: make([]time.Duration, len(m.nodes)),
+		freed: map[int]bool{}, missingAt: make([]time.Duration, len(m.nodes)), missedRepair: map[int]bool{},
 	}
+	m.watchRepairs(h)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h.erased = m.erased[h.token]
@@ -316,7 +319,7 @@ func (m *lockModel) checkLossLocked(h *modelHold) {
 	switch caps := h.call.keepAlive; {
 	case !errors.Is(h.ended, redlock.ErrKeepAliveLimit):
 		if m.mustBeRenewedLocked(h) {
-			m.log.failf("keep-alive", "%v was lost although a healthy quorum had its key: %v", h, h.ended)
+			m.log.failf("keep-alive", "%v was lost although a healthy quorum had its key or was due for repair: %v", h, h.ended)
 		}
 	case caps.MaxCount > 0 && h.renewals >= caps.MaxCount:
 		m.log.count("MaxCount reached")

@@ -74,17 +74,22 @@ func (w *modelWorld) run() {
 
 func (w *modelWorld) runActors() {
 	var actors sync.WaitGroup
+	run, inject := (*modelCaller).run, w.injectFaults
+	if w.scenario.together {
+		job := &modelJob{world: w}
+		run, inject = job.start, job.injectFault
+	}
 	for i := range w.processes {
 		for j := range w.scenario.callers {
-			name := fmt.Sprintf("caller-%d.%d", i+1, j+1)
-			actors.Go(w.newCaller(name, i).run)
+			caller := w.newCaller(fmt.Sprintf("caller-%d.%d", i+1, j+1), i)
+			actors.Go(func() { run(caller) })
 		}
 	}
 	if w.scenario.stream {
 		actors.Go(w.streamRequests)
 	}
 	if w.scenario.faults {
-		actors.Go(w.injectFaults)
+		actors.Go(inject)
 	}
 	if w.scenario.stale || w.scenario.erasures {
 		actors.Go(w.changeKeys)
@@ -127,17 +132,22 @@ func (w *modelWorld) injectFaults() {
 		}
 		failing := r.Perm(s.nodes)[:count]
 		for _, i := range failing {
-			fault := newModelFault(w.nodes[i], r)
-			w.model.setFailing(i, fault.executes)
-			w.log.printf("%v: %s", w.nodes[i], fault.description)
-			w.log.count("node fault")
-			fault.start() // comes last, because a client may pause in the callback of a failed request
+			w.failNode(i, r)
 		}
 		time.Sleep(r.between(20*time.Millisecond, 400*time.Millisecond))
 		for _, i := range failing {
 			w.recoverNode(i)
 		}
 	}
+}
+
+// failNode starts a random fault of node i.
+func (w *modelWorld) failNode(i int, r modelRand) {
+	fault := newModelFault(w.nodes[i], r)
+	w.model.setFailing(i, fault.executes)
+	w.log.printf("%v: %s", w.nodes[i], fault.description)
+	w.log.count("node fault")
+	fault.start() // comes last, because a client may pause in the callback of a failed request
 }
 
 // recoverNode ends the fault of node i.

@@ -1,0 +1,50 @@
+//go:build go1.25
+
+package model
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// modelJobLength outlasts the job's TTL, so that the job depends on keep-alive.
+const modelJobLength = modelLongestTTL * 3 / 2
+
+// A modelJob is a scheduled job that all callers start at the same time. The holds of modelCaller.run
+// are either too short for an early repair, or have a TTL so short that a renewal comes first.
+type modelJob struct {
+	world   *modelWorld
+	started atomic.Bool
+}
+
+// start makes the call of one caller. Only the first holder has work to do.
+func (j *modelJob) start(c *modelCaller) {
+	r := c.rand
+	call := &modelCall{
+		caller: c.name, process: c.process.Load(), name: c.model.scenario.names[0], ttl: modelLongestTTL,
+		do: true, timeout: time.Minute, skipHeld: r.chance(0.5),
+	}
+	time.Sleep(r.between(0, modelLatency/4))
+	c.acquire(call, func(ctx context.Context) {
+		if !j.started.Swap(true) {
+			c.wait(ctx, call.hold, modelJobLength)
+		}
+	})
+}
+
+// injectFault fails the largest minority, from before the job's first renewal until after the job.
+func (j *modelJob) injectFault() {
+	w := j.world
+	s, r := w.scenario, newModelRand(w.scenario.seed, "faults")
+	failing := r.Perm(s.nodes)[s.quorum():]
+
+	time.Sleep(r.between(0, modelLongestTTL/3))
+	for _, i := range failing {
+		w.failNode(i, r)
+	}
+	time.Sleep(modelJobLength)
+	for _, i := range failing {
+		w.recoverNode(i)
+	}
+}
