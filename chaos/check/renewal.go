@@ -2,15 +2,16 @@ package check
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
 // Renewals checks keep-alive. It applies only to simulated time. It finds
 //   - a lock that was extended more often, or for longer, than its client allowed;
-//   - a lock without such a limit that was lost although the network was reliable and no node had a
-//     fault during the preceding TTL. TTLs below three times NodeTimeout are excluded, because a
-//     few slow replies use them up.
+//   - a lock without such a limit that was lost although the network was reliable, and during the
+//     preceding TTL either no node had a fault, or a quorum without faults had the key. TTLs below
+//     three times NodeTimeout are excluded, because a few slow replies use them up.
 //
 // A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
 func Renewals(h *history.History) Findings { return newIndex(h).renewals() }
@@ -31,7 +32,7 @@ func (x *index) renewals() (wrong Findings) {
 	if x.lacks(x.exact()) {
 		return wrong
 	}
-	nodeFaults, of := x.nodeFaults(), map[history.Holding]*renewal{}
+	wasExtendable, of := x.extendable(), map[history.Holding]*renewal{}
 	for i := range x.Events {
 		e := &x.Events[i]
 		holding := history.Holding{Client: e.Client, Token: e.Token}
@@ -43,7 +44,7 @@ func (x *index) renewals() (wrong Findings) {
 		case r == nil, x.disrupted.timers[e.Client].Meet(x.sinceAcquire(e)):
 		case e.Kind == history.Holds && r.exceeds(e):
 			text = fmt.Sprintf("was extended %d times, to %v, which exceeds its client's limit", r.times, e.Until)
-		case e.Kind == history.Lost && r.Count == 0 && r.Until == 0 && x.isCalm(e, nodeFaults):
+		case e.Kind == history.Lost && r.Count == 0 && r.Until == 0 && wasExtendable(e):
 			text = "was lost although it was kept alive and no fault interfered"
 		}
 		if text != "" {
@@ -56,11 +57,26 @@ func (x *index) renewals() (wrong Findings) {
 	return wrong
 }
 
-// isCalm reports whether no fault can have prevented the extension of the lost lock.
-func (x *index) isCalm(lost *history.Event, nodeFaults history.Spans) bool {
-	b := x.BeliefOf(lost)
-	if b == nil || b.TTL < 3*x.Timeout || !x.Reliable {
-		return false
+// extendable returns a function that reports whether no fault can have prevented the extension of a
+// lost lock.
+func (x *index) extendable() func(lost *history.Event) bool {
+	nodeFaults, healthyNodes := x.nodeFaults(), x.healthyNodes(redial)
+	return func(lost *history.Event) bool {
+		b := x.BeliefOf(lost)
+		if b == nil || b.TTL < 3*x.Timeout || !x.Reliable {
+			return false
+		}
+		lastTTL := history.Span{From: lost.At - x.lease() - 2*x.Timeout, To: lost.At}
+		if !nodeFaults.Meet(lastTTL) {
+			return true
+		}
+
+		healthy, voters := healthyNodes(lost.Client, lastTTL), 0
+		for _, k := range x.keysByToken()[lost.Token] {
+			if k.From <= max(b.From, lastTTL.From) && k.To >= lost.At && slices.Contains(healthy, k.Node) {
+				voters++
+			}
+		}
+		return voters >= x.Quorum
 	}
-	return !nodeFaults.Meet(history.Span{From: lost.At - x.lease() - 2*x.Timeout, To: lost.At})
 }
