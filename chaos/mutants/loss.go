@@ -6,7 +6,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 var lossMutants = []Mutant{
 	{
 		Name: "loss-timer-never-set", Breaks: "the holder is not notified when its lock ends",
-		Edits:  []Edit{{"acquisition.newLock", "state.LostAt-state.Since", "hit(1000*time.Hour)"}},
+		Edits:  []Edit{{"Lock.start", "l.lease.LostAt-l.lease.Since", "hit(1000*time.Hour)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -169,7 +169,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "run-without-plain-nodes", Breaks: "a local handoff does not set the new key on nodes that cannot queue",
-		Edits:  []Edit{{"Key.HandOff", "!m.Responsive(),", "!m.Responsive(), !m.CanQueue(k.tracker.key) && hit(true),"}},
+		Edits:  []Edit{{"Key.HandOff", "!m.Responsive()", "!m.Responsive(), !m.CanQueue(k.tracker.key) && hit(true)"}},
 		Trials: byTest("TestANodeThatCannotQueueStillGetsTheKeyInHandoffs"), Killers: []string{killTest},
 	},
 	{

@@ -2,12 +2,32 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// Bugs in repair, which sets the key of a held lock again on the nodes that have lost it.
+// Bugs in repair, which sets the key of a held lock again on the nodes that lack it.
 var repairMutants = []Mutant{
 	{
 		Name: "heal-never", Breaks: "a node that has lost the key is never repaired",
 		Edits:  []Edit{{"Lock.extendOnNodes", "extension.Repair()", "reached()"}},
 		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "early-repair-never", Breaks: "the winner of a contended start keeps a bare quorum until its first extension",
+		Edits:  []Edit{{"Client.onRefused", "l.scheduleRepair()", "reached()"}},
+		Trials: byTestIn("tests/model", "TestModelWithSimultaneousStarts"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-repair-once", Breaks: "an early repair is not repeated if the node still has another value",
+		Edits:  []Edit{{"Lock.repair", "l.scheduleRepair()", "reached()"}},
+		Trials: byTest("TestEarlyRepairsDoubleUntilTheNodeHasTheKey"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-repair-misses-late-refusal", Breaks: "a refusal that arrives after the attempt has won causes no early repair",
+		Edits:  []Edit{{"tracker.noteRefusal", "t.watched &&", "t.watched && hit(false) &&"}},
+		Trials: byTest("TestAContendedWinnerSurvivesTheFailureOfANode"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-repair-delays-renewals", Breaks: "early repairs use the slots of renewals",
+		Edits:  []Edit{{"Lock.onRepairDue", "&l.client.repairs", "hit(&l.client.renewals)"}},
+		Trials: byTest("TestThousandsOfEarlyRepairsDelayNoRenewalAndEnd"), Killers: []string{killTest},
 	},
 	{
 		Name: "heal-superseded", Breaks: "an extension replaces a repair that is waiting to be sent",
