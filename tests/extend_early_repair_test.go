@@ -27,11 +27,11 @@ const (
 	jobTTL      = 30 * time.Second
 )
 
-// contended acquires lockName while a loser has its key on the last node. That key remains for d.
-func (c *fixture) contended(ttl, d time.Duration) *redlock.Lock {
+// contended acquires lockName for jobTTL while a loser has its key on the last node. That key remains for d.
+func (c *fixture) contended(d time.Duration) *redlock.Lock {
 	c.t.Helper()
 	occupy("loser", d, c.nodes[len(c.nodes)-1])
-	return c.held(ttl)
+	return c.held(jobTTL)
 }
 
 // extensionTimes returns how long after start the first node received each extension of lockName.
@@ -69,7 +69,7 @@ func TestAContendedWinnerSurvivesTheFailureOfANode(t *testing.T) {
 			withFixture(t, 3, &c.opts, func(t *testing.T, f *fixture) {
 				time.Sleep(2 * jobTTL) // the nodes are old enough to vote
 				f.nodes[2].Slow(c.refusal)
-				lock := f.contended(jobTTL, 20*ms)
+				lock := f.contended(20 * ms)
 				time.Sleep(firstRepair + nodeTimeout)
 				f.requireSurvivesFirstNode(lock)
 			})
@@ -81,7 +81,7 @@ func TestAContendedWinnerSurvivesTheFailureOfANode(t *testing.T) {
 func TestAStrongQuorumIsRepairedEarlyToo(t *testing.T) {
 	withFixture(t, 5, &redlock.Options{RestartGuard: jobTTL, LossGuard: jobTTL}, func(t *testing.T, c *fixture) {
 		time.Sleep(2 * jobTTL)
-		lock := c.contended(jobTTL, 20*ms)
+		lock := c.contended(20 * ms)
 		time.Sleep(firstRepair + instant)
 		c.nodes[1].Down()
 		c.requireSurvivesFirstNode(lock)
@@ -113,7 +113,7 @@ func TestEarlyRepairsDoubleUntilTheNodeHasTheKey(t *testing.T) {
 	} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			start := time.Now()
-			lock := c.contended(jobTTL, foreign)
+			lock := c.contended(foreign)
 			time.Sleep(jobTTL - 2*s)
 			assert.Equal(t, want, c.extensionTimes(start), "another value for %v", foreign)
 
@@ -135,11 +135,11 @@ func TestOnlyALongHoldThatANodeHasRefusedIsConfirmed(t *testing.T) {
 			c.held(jobTTL)
 		},
 		"released": func(t *testing.T, c *fixture) {
-			lock := c.contended(jobTTL, 20*ms)
+			lock := c.contended(20 * ms)
 			time.Sleep(firstRepair - instant)
 			require.NoError(t, lock.Release(t.Context()))
 		},
-		"detached": func(t *testing.T, c *fixture) { detach(t, c.contended(jobTTL, 20*ms)) },
+		"detached": func(t *testing.T, c *fixture) { detach(t, c.contended(20*ms)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -154,7 +154,7 @@ func TestOnlyALongHoldThatANodeHasRefusedIsConfirmed(t *testing.T) {
 func TestAnExtensionMakesTheEarlyRepairUnnecessary(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		start := time.Now()
-		lock := c.contended(jobTTL, 20*ms)
+		lock := c.contended(20 * ms)
 		time.Sleep(100 * ms)
 		require.NoError(t, lock.Extend(t.Context(), jobTTL))
 		time.Sleep(jobTTL)
@@ -166,7 +166,7 @@ func TestAnEarlyRepairChangesNeitherTheValidityNorKeepAlive(t *testing.T) {
 	var log traceLog
 	withFixture(t, 3, &redlock.Options{Trace: log.hooks()}, func(t *testing.T, c *fixture) {
 		start := time.Now()
-		lock := c.contended(jobTTL, 20*ms)
+		lock := c.contended(20 * ms)
 		validity := lock.Remaining()
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 2}))
 
@@ -186,7 +186,7 @@ func TestAnEarlyRepairChangesNeitherTheValidityNorKeepAlive(t *testing.T) {
 
 func TestAnEarlyRepairNeedsAQuorumAndItsFailureIsNoCauseOfALoss(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		lock := c.contended(jobTTL, 20*ms)
+		lock := c.contended(20 * ms)
 		c.nodes[0].Down()
 		<-lock.Done()
 		assert.Positive(t, c.sent(node.OpExtend))
@@ -197,7 +197,7 @@ func TestAnEarlyRepairNeedsAQuorumAndItsFailureIsNoCauseOfALoss(t *testing.T) {
 
 func TestAnEarlyRepairIsRepeatedAfterAnOutage(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		lock := c.contended(jobTTL, 20*ms)
+		lock := c.contended(20 * ms)
 		c.nodes[1].Hang()
 		time.Sleep(400 * ms)
 		c.nodes[1].Resume()
@@ -224,7 +224,7 @@ func TestAResumedLockIsRepairedEarly(t *testing.T) {
 	for name, wait := range map[string]time.Duration{"the node has another value": 0, "the node is empty": 100 * ms} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-				ticket := detach(t, c.contended(jobTTL, 20*ms))
+				ticket := detach(t, c.contended(20*ms))
 				time.Sleep(wait)
 				lock, err := c.contender("next").Resume(t.Context(), ticket, jobTTL)
 				require.NoError(t, err)
@@ -275,7 +275,7 @@ func TestAnEarlyRepairDoesNotReportALostKey(t *testing.T) {
 		}
 	}}
 	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
-		c.contended(jobTTL, 900*ms)
+		c.contended(900 * ms)
 		time.Sleep(jobTTL)
 		assert.EqualValues(t, 1, repairs.Load())
 		assert.Zero(t, lostKeys.Load())
