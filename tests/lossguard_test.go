@@ -37,9 +37,14 @@ func startAttempt(t *testing.T, client *redlock.Client, call ...redlock.CallOpti
 func TestOnlyTheLossGuardSurvivesAFlushOfTheSharedNode(t *testing.T) {
 	for _, count := range []int{3, 5, 7} {
 		withFixture(t, count, lossGuarded(), func(t *testing.T, c *fixture) {
-			occupy("leftover", time.Millisecond, c.nodes[count/2+1:]...)
+			missed := c.nodes[count/2+1:] // these fail, because the holder would soon repair a node that refuses
+			for _, n := range missed {
+				n.Down()
+			}
 			holder := mustAcquire(t, c.contender("holder"), guard)
-			time.Sleep(2 * time.Millisecond)
+			for _, n := range missed {
+				n.Up()
+			}
 			c.nodes[count/2].Forget()
 
 			unguarded := mustAcquire(t, c.contender("unguarded"), guard)

@@ -155,7 +155,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "queue-reply-not-awaited", Breaks: "a client tries again before the queue node has reported the waiter that its release woke",
 		Edits:  []Edit{{"Scheduler.Released", "s.releases.Store(key, reply)", "reached()"}},
-		Trials: queued("loops"), Killers: []string{check.CheckOrder},
+		Trials: byTest("TestALoopDoesNotOvertakeAWaiterIfTheQueueNodeRepliesLast"), Killers: []string{killTest},
 	},
 	{
 		Name: "dead-waiter-believed", Breaks: "waiters mistake a crashed client's key on the queue node for a holder",
