@@ -17,7 +17,8 @@ import (
 // The successor's keys would then expire while their locks are still valid.
 
 const (
-	// maxConfirmations limits the concurrent confirmations after a failover, and those of early repairs.
+	// maxConfirmations limits the concurrent confirmations after a failover. Early repairs have a
+	// separate limit of the same size.
 	maxConfirmations = 256
 
 	// The backoff after failed confirmations doubles between these values. It must stay short, because

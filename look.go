@@ -150,7 +150,7 @@ func (c *Client) newHolding(value token.Value) Holding {
 	}
 	owner, marker := value.Owner()
 	h.Token, h.Owner, h.Finished = value.Token(), quote.IfNeeded(owner, MaxOwner+len(node.MarkSuffix)), marker
-	h.Own = c.nodes.Orphans.Has(value) || c.holds(h.Token)
+	h.Own = c.nodes.Orphans.Has(value) || c.heldLock(h.Token) != nil
 	return h
 }
 

@@ -6,9 +6,9 @@ import (
 	"github.com/quorumlock/redlock/internal/token"
 )
 
-// When clients start together, a loser often takes a node from the winner and then rolls back. Until
-// its first extension, the winner would not survive the failure of a minority. So if a node has refused
-// the key, the holder confirms its lock early, which repairs that node.
+// When clients start together, a loser often sets the key on a node before the winner does, and then
+// rolls back. Until its first extension, the winner would not survive the failure of a minority. So if a
+// node has refused the key, the holder confirms its lock early, which repairs that node.
 
 // onRefused is called when the client learns that a node has refused the key of a held lock.
 func (c *Client) onRefused(value token.Value) {
@@ -17,7 +17,7 @@ func (c *Client) onRefused(value token.Value) {
 	}
 }
 
-// scheduleRepair sets the timer for the next early repair, unless the time for those has passed.
+// scheduleRepair sets the timer for the next early repair, unless the lock is too old for one.
 func (l *Lock) scheduleRepair() {
 	now := l.now()
 	l.mu.Lock()
@@ -42,7 +42,7 @@ func (l *Lock) stopRepairTimerLocked() {
 func (l *Lock) onRepairDue() { l.runLimited(&l.client.repairs, (*Lock).repair) }
 
 // repair confirms the lock if a node still lacks its key. It then schedules another try, because
-// a loser may not have rolled back yet, or a waiter may have taken the node.
+// a loser may not have rolled back yet, or a waiter may have set its own key there.
 //
 // repair does not take the semaphore for extensions, because it must not delay them.
 func (l *Lock) repair() {

@@ -126,20 +126,10 @@ func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1_000_000) })
 		time.Sleep(10 * time.Millisecond)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
-		require.Zero(t, c.extended(lockName))
+		require.Empty(t, c.extensionTimes(time.Now()))
 		time.Sleep(1500 * time.Millisecond)
 		require.NoError(t, short.Err(), "it was kept alive")
 	})
-}
-
-// extended returns how many extensions of a key arrived at the first node.
-func (c *fixture) extended(key string) (count int) {
-	for _, r := range c.nodes[0].Commands() {
-		if r.Op == node.OpExtend && r.Key == key {
-			count++
-		}
-	}
-	return count
 }
 
 // The last lock has a short TTL, and would expire if it had to wait for the renewals of all other

@@ -37,7 +37,7 @@ func (t *tracker) trackRefusal(req *node.Request, vote node.Vote) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.refused &^= nodeset.Bit(req.Index)
-	case isAttempt && vote.Denies(): // an empty node denies Replace, if it had refused the previous holder
+	case isAttempt && vote.Denies(): // includes a node that lacks the old value in Replace
 		t.noteRefusal(req.Index)
 	}
 }

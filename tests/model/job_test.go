@@ -11,8 +11,8 @@ import (
 // modelJobLength outlasts the job's TTL, so that the job depends on keep-alive.
 const modelJobLength = modelLongestTTL * 3 / 2
 
-// A modelJob is a scheduled job that all callers start at the same time. The holds of modelCaller.run
-// are either too short for an early repair, or have a TTL so short that a renewal comes first.
+// A modelJob is a scheduled job that all callers start at the same time. It covers early repairs,
+// which modelCaller.run rarely needs, because its holds or its TTLs are too short.
 type modelJob struct {
 	world   *modelWorld
 	started atomic.Bool
