@@ -276,3 +276,73 @@ func TestEachReplyFindsItsRequestWhileCallersAndTheWriterTakeTurns(t *testing.T)
 	}
 	callers.Wait()
 }
+
+func TestAWriteWakesTheReaderOnlyForAReplyThatWouldBeReadLate(t *testing.T) {
+	for name, tc := range map[string]struct {
+		roundTrip time.Duration // of the previous reply
+		calls     int
+		arrived   bool // the first reply arrives before the write has ended
+		wantAlarm bool
+	}{
+		"a busy process":       {roundTrip: slowReply + 1, calls: fewQueued, arrived: true, wantAlarm: true},
+		"an idle process":      {roundTrip: slowReply, calls: 1, arrived: true},
+		"a distant server":     {roundTrip: time.Second, calls: 1},
+		"many calls in flight": {roundTrip: time.Second, calls: fewQueued + 1, arrived: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newBareConn(t, overTCP)
+			c.hedge.roundTrip = tc.roundTrip
+			for i := range tc.calls {
+				c.acquire(fmt.Sprint(i))
+			}
+			batch, _ := c.startWriteLocked(time.Now())
+			if tc.arrived {
+				c.replyOK(t)
+			}
+
+			c.write(batch)
+			assert.Equal(t, tc.wantAlarm, c.isAlarmDueLocked())
+		})
+	}
+}
+
+// replyOK lets the server send a reply, and waits until the reply has reached the client's socket.
+func (c *bareConn) replyOK(t *testing.T) {
+	_, err := io.WriteString(c.server, "+OK\r\n")
+	require.NoError(t, err)
+	require.Eventually(t, c.hasInput, time.Minute, time.Millisecond)
+}
+
+func TestAReaderThatIsWokenEarlyDeliversTheReplyAndFailsNoOtherCall(t *testing.T) {
+	c := newBareConn(t, overTCP)
+	c.hedge.roundTrip = time.Second
+	first, second := c.acquire("first"), c.acquire("second")
+	batch, _ := c.startWriteLocked(time.Now())
+	c.replyOK(t)
+	c.write(batch)
+	require.True(t, c.isAlarmDueLocked())
+
+	go c.readLoop()
+	assert.Equal(t, node.VoteYes, (<-first).Vote)
+
+	_, err := io.WriteString(c.server, "$-1\r\n")
+	require.NoError(t, err)
+	assert.Equal(t, node.VoteForeign, (<-second).Vote)
+}
+
+func TestOneSlowReplyMakesALimitedNumberOfWritesWakeTheReader(t *testing.T) {
+	c := newBareConn(t, overTCP)
+	c.replyOK(t)
+	c.hedge.roundTrip = time.Second
+
+	alarms := 0
+	for range 2 * hurryFor {
+		c.hurryReaderLocked(time.Now())
+		if c.isAlarmDueLocked() {
+			alarms++
+		}
+		c.setAlarmLocked(time.Time{})
+		c.hedge.roundTrip = time.Millisecond
+	}
+	assert.Equal(t, hurryFor, alarms)
+}
