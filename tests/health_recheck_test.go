@@ -4,6 +4,7 @@ package tests
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -168,6 +169,37 @@ func TestAMissingPermissionForARareCommandIsReportedFor15Minutes(t *testing.T) {
 		time.Sleep(time.Minute + recheckLimit)
 		assert.Equal(t, redlock.NodeUp, client.Health()[0].State)
 	})
+}
+
+func TestAUserWhoMayNotQueueSeesNoLastingFault(t *testing.T) {
+	for name, isDenied := range map[string]func(packet) bool{
+		"no channels":  func(p packet) bool { return p.contains("\r\nsubscribe\r\n") },
+		"no queue key": func(p packet) bool { return p.isLockCommand() && p.contains("redlock:wake:") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, 3, ms, func(t *testing.T, n *network) {
+				mustAcquire(t, n.client(t, nil), 5*time.Second)
+				var denials atomic.Int64
+				n.setFault(func(p packet) fate {
+					if !p.isCommand() || !isDenied(p) {
+						return fate{}
+					}
+					denials.Add(1)
+					return fate{reply: "NOPERM this user has no permissions"}
+				})
+
+				waiter := n.client(t, nil)
+				_, err := waiter.Acquire(t.Context(), lockName, time.Hour)
+				require.NoError(t, err)
+				require.NotZero(t, denials.Load())
+
+				time.Sleep(recheckLimit)
+				for _, health := range waiter.Health() {
+					assert.Equal(t, redlock.NodeUp, health.State, health.Err)
+				}
+			})
+		})
+	}
 }
 
 func TestACheckOfAFailedNodeLeavesNoKey(t *testing.T) {

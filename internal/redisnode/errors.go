@@ -169,9 +169,11 @@ func IsTransient(err error) bool {
 	}
 }
 
-// hasReply reports whether err, or any error in its tree, begins with one of the prefixes.
+// hasReply reports whether err, or any error in its tree, begins with one of the prefixes. It
+// ignores the reply inside node.ErrUnsupported, which concerns only the queue: a client that may not
+// queue polls instead, so it is neither misconfigured nor short of a permission.
 func hasReply(err error, prefixes []string) bool {
-	if err == nil {
+	if err == nil || errors.Is(err, node.ErrUnsupported) {
 		return false
 	}
 

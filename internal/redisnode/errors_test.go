@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/node"
 )
@@ -66,11 +67,19 @@ func TestOnlyADeniedKeyIsBlamedOnThePrefix(t *testing.T) {
 
 func TestAReplyIsRecognizedInAnErrorWithSeveralCauses(t *testing.T) {
 	wrap := func(reply replyError) error {
-		return fmt.Errorf("%w: %w", node.ErrUnsupported, fmt.Errorf("connecting: %w", reply))
+		return fmt.Errorf("%w: %w", errors.New("another cause"), fmt.Errorf("connecting: %w", reply))
 	}
 
 	assert.True(t, IsTransient(wrap("TRYAGAIN Multiple keys request during rehashing of slot")))
 	assert.True(t, IsDenied(wrap("NOPERM No permissions to access a key")))
 	assert.True(t, IsRefusedLogin(node.ConfigError(wrap("WRONGPASS invalid username-password pair"))))
 	assert.False(t, IsTransient(wrap("OOM command not allowed")))
+}
+
+func TestADeniedQueueIsNeitherAMissingPermissionNorAConfigurationError(t *testing.T) {
+	err := answerOfError(&node.Command{Op: node.OpQueue}, replyError("NOPERM No permissions to access a key")).Err
+
+	require.ErrorIs(t, err, node.ErrUnsupported)
+	assert.False(t, IsDenied(err))
+	assert.False(t, isConfig(err))
 }
