@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lease"
@@ -58,8 +59,7 @@ func (r *repeater) run(ctx context.Context, try func() error) error {
 			return err
 		}
 
-		errs := failure.nodeErrors()
-		pause, again := r.budget.Failed(r.deadlineAfter(ctx, errs), time.Since(began), errs)
+		pause, again := r.budget.Failed(r.deadlineAfter(ctx, failure), time.Since(began), failure.nodeErrors())
 		if !again {
 			return err
 		}
@@ -79,14 +79,19 @@ func (r *repeater) run(ctx context.Context, try func() error) error {
 	}
 }
 
-// deadlineAfter returns the context whose deadline limits the retries after a try has failed with errs.
-// That is the caller's context, except in the two cases that a grace exists for: ctx has already ended,
-// or a dead connection has used up the caller's time.
-func (r *repeater) deadlineAfter(ctx context.Context, errs []error) context.Context {
-	if ctx.Err() != nil || errors.Is(errors.Join(errs...), node.ErrTimeout) {
+// deadlineAfter returns the context whose deadline limits the retries after a failed try. That is the
+// caller's context, except in the two cases that a grace exists for: ctx has already ended, or a
+// connection has died, and its replacement may need more than the caller's time.
+func (r *repeater) deadlineAfter(ctx context.Context, failure *QuorumError) context.Context {
+	if ctx.Err() != nil || slices.ContainsFunc(failure.Nodes, hasDeadConnection) {
 		return r.limit
 	}
 	return ctx
+}
+
+// hasDeadConnection reports whether the node's connection has ended before the reply, or stayed silent.
+func hasDeadConnection(n NodeResult) bool {
+	return n.Vote == node.VoteUnknown || errors.Is(n.Err, node.ErrTimeout)
 }
 
 // isRefusal reports whether err is the answer of a quorum. Its class alone does not show that, because

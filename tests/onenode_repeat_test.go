@@ -156,6 +156,25 @@ func TestAReleaseOnADeadConnectionKeepsItsRetryAtEveryDeadline(t *testing.T) {
 	}
 }
 
+func TestAReleaseOnAResetConnectionKeepsItsRetryAtEveryDeadline(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]oneNodeFault{"before the delete": resetBeforeExecution, "after the delete": resetAfterExecution} {
+		for _, roundTrip := range []time.Duration{ms, 20 * ms} {
+			for limit := time.Duration(0); limit <= 300*ms; limit += 7 * ms {
+				withNetwork(t, 1, roundTrip, func(t *testing.T, n *network) {
+					lock := mustAcquire(t, n.client(t, nil), time.Minute)
+					ctx, cancel := context.WithTimeout(t.Context(), limit)
+					defer cancel()
+
+					n.beginAtOnce(fault)
+					assert.NoError(t, lock.Release(ctx), "%s, round trip %v, within %v", name, roundTrip, limit)
+					assert.Empty(t, n.servers[0].Keys())
+				})
+			}
+		}
+	}
+}
+
 func TestResumeOnOneNodeOutlastsAStallAtAnyCommand(t *testing.T) {
 	forEachCommand(t, stall(2200*ms), func(t *testing.T, n *network) {
 		client := n.client(t, nil)
