@@ -4,6 +4,7 @@ package once_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -155,6 +157,70 @@ func TestALateSuccessReplacesTheFailureThatTheNextHolderPresumed(t *testing.T) {
 		assert.NotContains(c, err.Error(), "ran twice")
 		assert.Equal(c, []once.State{once.StateDone}, c.states(nil))
 		assert.NoError(c, next.Do(c.Context(), fail))
+	})
+}
+
+// A partition cuts a host off for a minute, from its first read after an acquisition.
+type partition struct {
+	mu       sync.Mutex
+	acquired bool
+	end      time.Time // zero until the partition has begun
+}
+
+// drops reports whether the host's next command, with the given operation, is lost.
+func (p *partition) drops(op node.Op) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case op == node.OpAcquire:
+		p.acquired = true
+	case op == node.OpLook && p.acquired && p.end.IsZero():
+		p.end = time.Now().Add(time.Minute)
+	}
+	return time.Now().Before(p.end)
+}
+
+// A partitionedNode is a host's connection to a node, across a partition.
+type partitionedNode struct {
+	node.Node
+	partition *partition
+}
+
+func (n partitionedNode) Send(r *node.Request) {
+	if n.partition.drops(r.Op) {
+		time.AfterFunc(r.Timeout, func() { r.Answer(node.Answer{Vote: node.VoteNotSent, Err: node.ErrTimeout}) })
+		return
+	}
+	n.Node.Send(r)
+}
+
+func TestAFormerHolderDoesNotRecordTheNextHoldersRunAsFailed(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		var cut partition
+		var conns []node.Node
+		for _, n := range c.nodes {
+			conns = append(conns, partitionedNode{Node: n.Conn(), partition: &cut})
+		}
+		client, err := redlock.NewFrom(conns, &redlock.Options{RetryFor: 2 * time.Minute})
+		require.NoError(c, err)
+		defer client.Close()
+
+		opts := &once.Options{MaxAttempts: 1, TTL: 30 * time.Second}
+		former, err := once.New(client, "settle", once.Day, opts)
+		require.NoError(c, err)
+		next, _ := c.host(nil, opts)
+		third, _ := c.host(nil, opts)
+
+		var hosts sync.WaitGroup
+		hosts.Go(func() { assert.NoError(c, former.Do(c.Context(), fail)) })
+		time.Sleep(time.Second)
+		hosts.Go(func() { assert.NoError(c, next.Do(c.Context(), c.after(func() { time.Sleep(5 * time.Minute) }))) })
+		time.Sleep(2 * time.Minute) // the former holder's read has returned
+
+		assert.Equal(c, []once.State{once.StateRunning}, c.states(nil))
+		assert.NoError(c, third.Do(c.Context(), fail))
+		hosts.Wait()
+		assert.Equal(c, []string{"2000-01-01"}, c.runs)
 	})
 }
 
