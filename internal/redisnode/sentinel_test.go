@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,8 +55,8 @@ func (g *group) dial(context.Context, string, string) (net.Conn, error) {
 		<-*stuck
 	}
 	conn, err := master.Dial(context.Background())
-	if err != nil {
-		return nil, err
+	if err != nil { // like a net.Dialer, the error has the address
+		return nil, &net.OpError{Op: "dial", Addr: &net.UnixAddr{Name: master.Addr()}, Err: err}
 	}
 	g.open.Add(1)
 	return groupConn{conn, master, g}, nil
@@ -92,6 +93,22 @@ func TestNodeLeavesAnOldMasterThatStillAcceptsWrites(t *testing.T) {
 		assert.Zero(t, g.open.Load())
 		requireVote(t, node.VoteYes, g.acquire("after", "ours"))
 		assert.Equal(t, []string{"after"}, g.replica.Keys())
+	})
+}
+
+func TestNodeLeavesAnOldMasterEvenIfTheNewMasterIsDown(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		g.master.Store(g.replica)
+		g.replica.Down()
+		time.Sleep(maxMasterAge)
+
+		assert.ErrorIs(t, requireVote(t, node.VoteNotSent, g.acquire("job", "ours")).Err, syscall.ECONNREFUSED)
+		assert.Empty(t, g.server.Keys())
+
+		g.replica.Up()
+		time.Sleep(time.Second)
+		requireVote(t, node.VoteYes, g.acquire("job", "ours"))
+		assert.Equal(t, []string{"job"}, g.replica.Keys())
 	})
 }
 
