@@ -43,7 +43,7 @@ func (c jobClient) DoJob(
 	ctx context.Context, name string, ttl time.Duration, wait bool, call []CallOption,
 	onDelay func(token string, info DelayedInfo), fn func(context.Context, *Lock) error,
 ) error {
-	mode := callMode{wait: wait, do: true, onJobDelay: onDelay}
+	mode := callMode{wait: wait, do: true, job: true, onJobDelay: onDelay}
 	return do(ctx, c.Client, name, ttl, call, fn, func() (*Lock, error) { return c.acquire(ctx, name, ttl, call, mode) })
 }
 

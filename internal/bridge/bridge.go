@@ -30,7 +30,7 @@ type JobClient[Options, CallOption, DelayedInfo, Lock any] interface {
 	UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc)
 
 	// DoJob is Do, or TryDo without wait. WaitLimit does not end a delay of the loss guard, because
-	// other hosts may have left the job to this host. onDelay must not block.
+	// other hosts may have left the job to this host. onDelay may be nil, and must not block.
 	DoJob(
 		ctx context.Context, name string, ttl time.Duration, wait bool, call []CallOption,
 		onDelay func(token string, info DelayedInfo), fn func(context.Context, *Lock) error,
