@@ -26,7 +26,7 @@ fuzz: ## search for inputs that break something, ten seconds with each target
 ci: ## everything, as before a merge (as root: installs what is missing)
 	.ci/run
 
-soak: ## run the checks that need real time, on an idle machine
+soak: ## run the mutants and the checks that need real time, on an idle machine
 	.ci/soak
 
 dist: ## build the CLI's binaries, Debian packages and image, without publishing them

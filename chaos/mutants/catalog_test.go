@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"slices"
 	"testing"
 
@@ -27,7 +28,16 @@ func TestEveryMutantFitsTheSource(t *testing.T) {
 	}
 }
 
+// skipUnlessSelected skips a test that patches the runtime, and so needs one exact version of Go.
+func skipUnlessSelected(t *testing.T) {
+	t.Helper()
+	if flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("patches the runtime; select it with -run, as .ci/soak does")
+	}
+}
+
 func TestTheSchedulerOverlayFitsThisVersionOfGo(t *testing.T) {
+	skipUnlessSelected(t)
 	_, err := schedulerFiles(t.Context(), ".", nil)
 	if errors.Is(err, errDownloadedToolchain) {
 		t.Skip(err)

@@ -23,9 +23,7 @@ var (
 // This test disables only preemption. The runtime's random choices stay random, so the simulation
 // must not depend on them.
 func TestTheSameSeedMakesTheSameHistoryWithoutPreemption(t *testing.T) {
-	if testing.Short() {
-		t.Skip("recompiles the standard library")
-	}
+	skipUnlessSelected(t)
 	files, err := runtimeFiles(t.Context(), ".", preemptionEdits)
 	if errors.Is(err, errDownloadedToolchain) {
 		t.Skip(err)
@@ -42,9 +40,7 @@ func TestTheSameSeedMakesTheSameHistoryWithoutPreemption(t *testing.T) {
 
 // With its flags, this test is also the way to reproduce a failure of tests/model.
 func TestReplaysOfAModelSeedHaveTheSameOperations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("recompiles the standard library")
-	}
+	skipUnlessSelected(t)
 	module, err := moduleFolder(t.Context())
 	require.NoError(t, err)
 	scheduler, err := schedulerFiles(t.Context(), module, nil)
