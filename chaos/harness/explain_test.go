@@ -39,6 +39,7 @@ func TestTheExplanationSaysWhatTheHistoryShows(t *testing.T) {
 		{"an extension of any key", flaws{extendsAnyKey: true}, brief, nil, `^client-1's Extend succeeded after its lock had expired, while client-2 held the lock\. During that Extend, client-1 sent script \d \(EXISTS, SET\)\.`},
 		{"a failed extension that releases", flaws{failedExtendDeletes: true}, long, nil, `Extend failed, .* still reported it as valid\. During that Extend, client-\d sent script \d \(GET, DEL\)\.`},
 		{"a slow extension that releases", flaws{failedExtendDeletes: true, slowExtend: 40 * ms}, long, nil, `acquired the lock during client-\d's Extend\. .* \(GET, DEL\)`},
+		{"a failed extension that revives a lock", flaws{failedExtends: 1, failedExtendRenews: true}, brief, nil, `^client-1's Extend failed, but its library then claimed a new validity`},
 		{"repeated fencing tokens", flaws{constantFences: true}, brief, nil, `fencing token 7`},
 		{"a paused holder", flaws{}, plan.Span{Min: 40 * ms, Max: 60 * ms}, []harness.Fault{{Name: "pause-client", At: 50 * ms, For: 300 * ms}}, `overwrote unread .* Its lock had expired .* Faults at the time: pause-client on client-\d\.$`},
 	} {

@@ -27,6 +27,7 @@ type flaws struct {
 	extendsLocally         bool
 	extendsAnyKey          bool
 	failedExtendDeletes    bool          // Extend fails and deletes the keys, but Remaining does not change
+	failedExtendRenews     bool          // Extend fails, but Remaining reports a new validity
 	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
 	givesUpAtError         bool          // not a safety bug: one failed Extend gives the lock up
 	failedExtends          int           // not a bug: each lock's first calls of Extend fail
@@ -125,6 +126,10 @@ func (l *flawedLock) Extend(ctx context.Context, ttl time.Duration) error {
 	case l.failedExtendDeletes:
 		l.deleteOwnKeys(ctx)
 		time.Sleep(l.slowExtend)
+		return errors.New("not extended")
+	case l.failedExtendRenews:
+		time.Sleep(l.latency)
+		l.until = until
 		return errors.New("not extended")
 	case l.cannotExtend:
 		l.until = time.Time{}

@@ -265,7 +265,19 @@ func (o *overlap) lastSuccess(hold *history.Belief) (name string, call history.S
 	if extend != nil {
 		return "Extend", history.Span{From: extend.Called, To: extend.At}
 	}
-	return "Acquire", history.Span{From: hold.Asked, To: hold.From}
+	grant := o.grantOf(hold)
+	return "Acquire", history.Span{From: grant.Asked, To: grant.From}
+}
+
+// grantOf returns the interval that began with the acquisition of a hold's lock. That is hold itself,
+// unless the lock has ended and then become valid again.
+func (o *overlap) grantOf(hold *history.Belief) *history.Belief {
+	for i := range slices.Backward(o.Beliefs) {
+		if b := &o.Beliefs[i]; b.Grant && b.Holding == hold.Holding && b.From <= hold.From {
+			return b
+		}
+	}
+	return hold
 }
 
 // lastRenewal returns the time and a description of the last event that can have reset the first
