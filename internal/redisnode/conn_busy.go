@@ -60,16 +60,16 @@ func (c *conn) writeDirect(batch []byte) {
 }
 
 // The reader of a CPU-bound process is late too, because Go's network poller puts the goroutines that
-// it wakes at the end of the global run queue. A goroutine that SetReadDeadline wakes instead runs as
-// soon as the calling goroutine blocks, and so does the caller that it then answers. Go does not
-// document that order, but only speed depends on it: an early alarm never causes a timeout.
+// it wakes at the end of the global run queue. If SetReadDeadline wakes the reader instead, the reader
+// runs as soon as the current goroutine blocks. Go does not document that order, but only speed depends
+// on it: an early alarm never causes a timeout.
 
 const (
 	// The reader may have waited for a CPU if a round trip has taken longer than slowReply.
 	slowReply = 10 * time.Millisecond
 
-	// hurryFor is the number of writes after a slow reply that may wake the reader. The replies that
-	// are then fast do not show that the process has become idle.
+	// After a slow reply, the next hurryFor writes may wake the reader. One write would not be enough:
+	// waking the reader makes the next reply fast, even if the process is still busy.
 	hurryFor = 64
 )
 
