@@ -131,16 +131,15 @@ func names(scenarios []scenario.Scenario) []string {
 }
 
 func (b *Bench) help(flags *flag.FlagSet, w io.Writer) {
-	fmt.Fprintf(w, `usage: %s [flags]
+	fmt.Fprintf(w, `usage: %[1]s [flags]
 
 Starts local Redis nodes, benchmarks locks on them and writes a report.
 
-Scenarios:
+Example:
+  %[1]s -quick -only throughput
+
+Flags:
 `, b.Use)
-	for _, s := range b.Scenarios {
-		fmt.Fprintf(w, "  %-13s %s\n", s.Name, s.Title)
-	}
-	fmt.Fprintf(w, "\nFlags:\n")
 	flags.SetOutput(w)
 	flags.PrintDefaults()
 	fmt.Fprintf(w, `
@@ -153,5 +152,10 @@ after each scenario. The last line is the verdict:
 
 Performance targets depend on the machine, so a missed target does not affect the verdict.
 "go run" prints a nonzero exit status and then exits with 1.
+
+Scenarios:
 `)
+	for _, s := range b.Scenarios {
+		fmt.Fprintf(w, "  %-13s %s\n", s.Name, s.Title)
+	}
 }
