@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/scenarios"
 )
 
-// This example checks a lock against the rules of Redlock. It needs no servers, and takes about
-// three minutes. In a test, call [harness.Test] instead of Run.
+// This example checks a lock against the rules of Redlock. It needs no servers.
+// In a test, call [harness.Test] instead of Run.
 func Example() {
 	// To check your own lock, write a driver.Driver for it, or use harness.Command.
 	lock := harness.Redlock(nil)

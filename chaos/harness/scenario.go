@@ -30,8 +30,8 @@ const shortestHold = time.Millisecond
 //
 // A scenario is limited to one hour, and to 1,000 faults including repetitions.
 type Scenario struct {
-	Name        string `json:"name"` // by default, the file's name
-	Description string `json:"description"`
+	Name        string `json:"name"`        // by default, the file's name
+	Description string `json:"description"` // shown in the report, like Name
 
 	Nodes   int           `json:"nodes"`   // 1 to 9; by default 5, or one for each URL
 	Clients int           `json:"clients"` // 2 to 20; by default 3
@@ -46,8 +46,8 @@ type Scenario struct {
 	// the first fault. The run then waits for a grant and lets one lock expire.
 	Duration time.Duration `json:"duration"`
 
-	// Recovery is the time within which a grant must follow the end of Duration. The default is
-	// two TTLs, plus the longest hold and both guards, plus 3 s.
+	// Recovery is the time within which a grant must follow the end of Duration, and the timeout
+	// of every call. The default is two TTLs, plus the longest hold and both guards, plus 3 s.
 	Recovery time.Duration `json:"recovery"`
 
 	// MinGrants is the number of grants, and of contended calls, that a conclusive run needs
@@ -77,6 +77,7 @@ type Scenario struct {
 	// during that fault, and an extension if the lock supports that. The delay must therefore fit
 	// within the lock's node timeout, and Scale does not change it. A command skips this check.
 	// If the lock sends a longer TTL as a margin, up to twice the TTL plus 1 s, the check uses that TTL.
+	// The harness sees that TTL only if it is an argument of the Redis command.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults

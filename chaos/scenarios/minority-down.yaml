@@ -1,5 +1,5 @@
 description: Each node in turn hangs or is down for more than seven TTLs, and the lock must still be granted.
-scale: true
+scale: true # below a TTL of 1 s, the faults are too short for a verdict
 require: grants
 nodes: 3
 min_grants: 5
