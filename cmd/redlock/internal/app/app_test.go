@@ -3,6 +3,7 @@ package app_test
 import (
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,7 +70,8 @@ func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 		_, section, found := strings.Cut(manual, `.SH "REDLOCK `+strings.ToUpper(command)+"\"\n")
 		require.True(t, found, command)
 		section, _, _ = strings.Cut(section, ".SH \"REDLOCK ")
-		flags := regexp.MustCompile(`(?m)^   (-[a-z-]+)`).FindAllStringSubmatch(help, -1)
+		withoutDetails, _, _ := strings.Cut(help, "\nEXIT STATUS:")
+		flags := regexp.MustCompile(`(?m)^   (-[a-z-]+)`).FindAllStringSubmatch(withoutDetails, -1)
 		assert.Greater(t, len(flags), 10, help)
 		for _, f := range flags {
 			if f[1] != "-help" {
@@ -85,6 +87,33 @@ func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 		said, err := check.CombinedOutput()
 		require.NoError(t, err)
 		assert.Empty(t, string(said))
+	}
+}
+
+func TestHelpShowsTheFlagsBeforeTheDetails(t *testing.T) {
+	for _, command := range append(commands, "man", "version", "completion", "") {
+		_, help, _ := apptest.Run(strings.Fields(command + " -h")...)
+		summary, rest, found := strings.Cut(help, "OPTIONS:\n")
+		require.True(t, found, command)
+		assert.Less(t, strings.Count(summary, "\n"), 39, "the first flag of %q must be within 40 lines", command)
+
+		if slices.Contains(commands, command) {
+			assert.Contains(t, summary, "\n      redlock "+command+" ", "an example")
+			assert.Equal(t, "EXIT STATUS:", regexp.MustCompile(`(?m)^\S.*`).FindString(rest), command)
+		}
+	}
+}
+
+func TestTheManualHasEveryParagraphOfTheHelp(t *testing.T) {
+	_, manual, _ := apptest.Run("man")
+	manual = strings.NewReplacer(`\-`, "-", `\e`, `\`, `\&`, "").Replace(manual)
+	for _, command := range commands {
+		_, help, _ := apptest.Run(command, "-h")
+		parts := regexp.MustCompile(`(?s)DESCRIPTION:\n(.*)OPTIONS:\n.*?(EXIT STATUS:.*)`).FindStringSubmatch(help)
+		require.NotNil(t, parts, command)
+		for _, line := range strings.Split(parts[1]+parts[2], "\n") {
+			assert.Contains(t, manual, strings.Trim(line, " :"), command)
+		}
 	}
 }
 

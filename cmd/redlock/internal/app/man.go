@@ -38,9 +38,11 @@ func manual(root *cli.Command) string {
 	fmt.Fprintf(&b, ".SH DESCRIPTION\n%s", paragraphs(root.Description))
 	commands := slices.DeleteFunc(slices.Clone(root.Commands), func(c *cli.Command) bool { return c.Hidden || c.Name == "help" })
 	for _, c := range commands {
+		summary, details := splitHelp(c.Description)
 		fmt.Fprintf(&b, ".SH \"REDLOCK %s\"\n%s.\n", escape(strings.ToUpper(c.Name)), escape(c.Usage))
-		fmt.Fprintf(&b, ".PP\n.B redlock %s\n[FLAG]... %s\n%s", escape(c.Name), escape(c.ArgsUsage), paragraphs(c.Description))
+		fmt.Fprintf(&b, ".PP\n.B redlock %s\n[FLAG]... %s\n%s", escape(c.Name), escape(c.ArgsUsage), paragraphs(summary))
 		writeFlags(&b, c, func(category string) bool { return category != masters.Category })
+		b.WriteString(paragraphs(details))
 	}
 	fmt.Fprint(&b, ".SH \"CONNECTION FLAGS\"\nEvery command that connects to the nodes accepts these flags.\n")
 	writeFlags(&b, commands[0], func(category string) bool { return category == masters.Category })
@@ -60,6 +62,10 @@ func writeFlags(b *strings.Builder, c *cli.Command, wanted func(category string)
 
 // paragraphs converts a help text to man(7) paragraphs. Indented blocks keep their formatting.
 func paragraphs(text string) string {
+	if text == "" {
+		return ""
+	}
+
 	var b strings.Builder
 	for _, block := range strings.Split(text, "\n\n") {
 		heading, rest, _ := strings.Cut(block, ":\n")

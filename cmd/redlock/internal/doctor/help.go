@@ -7,21 +7,28 @@ docs/runbook.md. Codes such as A2 name the assumptions in docs/guarantees.md.
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
    redlock doctor -ttl 1m
 
-Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
-and then deletes it. With -read-only it writes nothing, and lists the checks
-that it skipped, which do not affect the exit status. The user "doctor" of
-examples/deploy/redis.conf is then enough, in place of the lock user.
+EXIT STATUS:
+   0    no finding is worse than a warning
+   64   invalid flags or arguments
+   69   fewer than a quorum of nodes are reachable
+   78   a check failed, or its result is UNKNOWN
 
-On a Cluster, doctor checks each master, and names it "NODE shard ADDRESS".
+CHECKS:
+   Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
+   and then deletes it. With -read-only it writes nothing, and lists the checks
+   that it skipped, which do not affect the exit status. The user "doctor" of
+   examples/deploy/redis.conf is then enough, in place of the lock user.
 
-With -restart-guard, doctor checks that the lock user can read each node's
-uptime, and lists the nodes that do not vote yet.
+   On a Cluster, doctor checks each master, and names it "NODE shard ADDRESS".
 
-A check that cannot run, for example for lack of a permission, is UNKNOWN. A
-setting that the server hides from every user, as managed services do, is a
-warning: check that setting in the provider's console. Without CONFIG, that
-includes appendfsync and no-appendfsync-on-rewrite. Redis 6 always causes
-such warnings, because it lacks ACL DRYRUN and latency statistics.
+   With -restart-guard, doctor checks that the lock user can read each node's
+   uptime, and lists the nodes that do not vote yet.
+
+   A check that cannot run, for example for lack of a permission, is UNKNOWN. A
+   setting that the server hides from every user, as managed services do, is a
+   warning: check that setting in the provider's console. Without CONFIG, that
+   includes appendfsync and no-appendfsync-on-rewrite. Redis 6 always causes
+   such warnings, because it lacks ACL DRYRUN and latency statistics.
 
 FINDINGS:
    reach        a node or a shard is unreachable. A refused login fails even
@@ -115,10 +122,4 @@ JSON:
    The findings unread and hidden list the incomplete checks in "checks", and
    hidden lists the settings in "hidden". A node that does not vote yet has
    "votes_at". With -read-only, "read_only" is true, "skipped" names the
-   skipped checks, and "write_p50_ms" and "write_p99_ms" are 0.
-
-EXIT STATUS:
-   0    no finding is worse than a warning
-   64   invalid flags or arguments
-   69   fewer than a quorum of nodes are reachable
-   78   a check failed, or its result is UNKNOWN`
+   skipped checks, and "write_p50_ms" and "write_p99_ms" are 0.`

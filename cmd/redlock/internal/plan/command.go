@@ -48,46 +48,10 @@ func Command() *cli.Command {
 		return input.Duration(to, input.Spec{Name: name, Usage: usage})
 	}
 	return &cli.Command{
-		Name:      "plan",
-		Usage:     "calculate the TTL and node timeout for a job",
-		UsageText: "redlock plan [options]",
-		Description: `Prints the recommended TTL, node timeout and restart guard, the number of
-Redis commands that a job needs, and the expected downtime with 1, 3 and 5
-nodes. If other clients use a longer TTL, pass it as -restart-guard.
-
-   redlock plan -rtt 2ms/15ms -job 1m/15m -outage 10s -crash-wait 1m
-
-With -ttl, plan evaluates that TTL instead of choosing one, and prints a
-warning for each requirement that the TTL misses.
-
-With -loss-guard, plan compares 3, 4 and 5 nodes, shows when locks are
-delayed, and warns if the delay does not fit -period or -crash-wait.
-
-Command counts are summed over all nodes. "Executed" adds the commands inside
-scripts, as total_commands_processed does. A skip is a failed attempt on a
-held lock. A wait includes acquiring and releasing the lock afterwards. The
-library keeps its connections open, whereas each redlock run connects anew.
-The counts assume no minimum hold.
-
-Without -rtt, plan measures the write latency of the nodes in -nodes. It
-writes a probe key (the prefix plus "redlock-doctor:...") to each node and
-then deletes it.
-
-The Go options set NodeTimeout and RetryFor. The command line has
--node-timeout and -retry-for if the default timeout of 50ms is too short, or
-if you have set a node timeout, which the plan replaces. Retries last for
-three node timeouts, and at least 400ms. If -nodes has only one node, plan
-leaves both values unset, also with -rtt. The default is then 1.5s, with
-retries for 3s. If you pass -retry-for, the plan uses that value.
-
-TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
-before an extension is due, and nodes are assumed to fail independently. The
-default restart guard is the longer of the two planned TTLs.
-
-EXIT STATUS:
-   0    a plan was printed, possibly with warnings
-   64   invalid flags, or no TTL meets the requirements
-   69   fewer than a quorum of nodes could be measured`,
+		Name:        "plan",
+		Usage:       "calculate the TTL and node timeout for a job",
+		UsageText:   "redlock plan [options]",
+		Description: help,
 		Flags: append(s.masters.Flags(),
 			s.masters.RestartGuardFlag(),
 			s.masters.LossGuardFlag(),
