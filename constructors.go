@@ -18,9 +18,10 @@ import (
 // New returns a client for the given Redis masters. opts may be nil. New does no I/O, so it
 // succeeds even if every node is down.
 //
-// The nodes must be independent servers. Proxies and the servers of one Redis Cluster do not
-// qualify, but a whole Cluster can be one node: see [NewFromUniversal] and [ClusterNode]. Two names
-// for one server are detected only with Options.RestartGuard.
+// The nodes must be independent servers. A node may be behind a proxy that leads to one master at a
+// time. The servers of one Redis Cluster are not independent, but a whole Cluster can be one node:
+// see [NewFromUniversal] and [ClusterNode]. Two names for one server are detected only with
+// Options.RestartGuard.
 //
 // New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
 // (0 means RESP2), Username, Password, AuthEmptyPassword (in go-redis versions that have it),
@@ -61,9 +62,10 @@ import (
 // are named by their positions in nodes, from "failoverclient-1", so list them in the same order
 // in every process. Two failover clients for one group are detected only with RestartGuard.
 //
-// While a group is in use, the client checks once per second whether its master has changed. Each
-// check asks a Sentinel, dials the master (with TLS, including a handshake) and closes that
-// connection. A custom Dialer must return connections whose RemoteAddr identifies the server.
+// While a group is in use, the client checks once per second whether its master has changed, and up
+// to ten times per second while it extends a lock with a TTL below 10 s. Each check asks a Sentinel,
+// dials the master (with TLS, including a handshake) and closes that connection. A custom Dialer must
+// return connections whose RemoteAddr identifies the server.
 //
 // If the last check is 2 s old, commands wait for a new check. The limit, 400 ms by default, is
 //
@@ -73,9 +75,14 @@ import (
 // check has succeeded. A command can therefore reach a former master for 2 s after a failover, and
 // while the Sentinel that go-redis has chosen does not answer in time.
 //
-// Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote.
-// Before a failover, however, the Sentinels accept any server at the master's address, and the node
-// then loses its data.
+// Extensions that reach a former master are lost. When the client finds a new master, it therefore
+// extends the keys of its locks, except detached ones, to outlast their validity. A lock whose key
+// has no quorum ends with [ErrLost]. While the new master refuses writes, the client tries again at
+// least every second, whatever Options.RetryFor says.
+//
+// Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote,
+// and the client cannot reconnect while all Sentinels are down. Before a failover, however, the
+// Sentinels accept any server at the master's address, and the node then loses its data.
 //
 // Set DialTimeout in the failover options. Without it, go-redis v9.16 leaks a goroutine for each TLS
 // handshake with a hung master, until the connection breaks.
@@ -227,7 +234,11 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // # Connections
 //
 // The node keeps one connection to each master, and a second to each master on which a caller waits.
-// Every wake-up of a waiter is a PUBLISH, which the Cluster sends to all its servers.
+// Every wake-up of a waiter is a PUBLISH, which the Cluster sends to all its servers. A hash tag in
+// Options.KeyPrefix puts all locks on one shard.
+//
+// If a server announces no host, or port 0 as a TLS-only Redis 7.0 does without "tls-cluster yes",
+// the node uses the host or port of the server that replied.
 //
 // With TLS, a server's certificate must match its own host. If the seed is a host name and the Cluster
 // announces IP addresses, the certificate must match the seed instead. So if each server has its own
@@ -243,7 +254,8 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // If a master fails, the locks on that shard lose this node's vote until a replica is promoted.
 // [Client.Health] shows the node as [NodeFaulty] and names the shard. If the master hangs, the client
 // stops waiting for it after the node timeout plus 500 ms. If all masters fail, the node is
-// [NodeSuspect] or [NodeDown].
+// [NodeSuspect] or [NodeDown]. After CLUSTER FAILOVER, the former master redirects every command as
+// soon as it learns of the promotion.
 //
 // Options.ConnectTimeout does not cover a slow dial to one master, because one connected master makes
 // the node connected. That shard's commands time out until the dial ends.

@@ -47,7 +47,9 @@ func (s NodeState) String() string {
 // readiness check, use [Client.Ping].
 //
 // While the client makes calls, waits or holds a lock, it checks a failed node again every 10 to 20 s.
-// An idle client sends nothing, so its states may be outdated.
+// An idle client sends nothing, so its states may be outdated. The error for a missing command or
+// permission remains until the client next uses that command, or for 15 minutes. A node that denies
+// the use of the queue is faulty after each denial, until its next check.
 type NodeHealth struct {
 	Node      string // the address, without a password
 	State     NodeState
@@ -100,7 +102,9 @@ const pingPrefix = "redlock:ping:"
 // [Client.Health], but [Trace] reports no acquisition. Ping succeeds with a bare quorum, although
 // Options.LossGuard then delays every acquisition.
 //
-// On a Cluster, each call tests one random shard.
+// On a Cluster, each call tests one random shard. To stay ready while any shard is connected, probe
+// with [Client.Connect] instead, but only if the Cluster has "cluster-require-full-coverage no".
+// Otherwise a failed shard stops the whole Cluster, which only Ping notices.
 //
 // If too many nodes hang, Ping waits up to Options.ConnectTimeout for connections. Give ctx a
 // deadline to get an answer sooner.

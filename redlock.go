@@ -10,8 +10,8 @@ import (
 // TryAcquire acquires the named lock for ttl, without waiting for a current holder.
 //
 // It returns an error that wraps [ErrHeld] if another owner has the lock, and [ErrNoQuorum]
-// if too many nodes failed. If simultaneous callers split the nodes, it retries up to eight
-// times before it returns [ErrSplit]. The error may also wrap [ErrInvalid], [ErrClosed], or
+// if too many nodes failed. If simultaneous callers split the nodes, it makes up to eight
+// attempts before it returns [ErrSplit]. The error may also wrap [ErrInvalid], [ErrClosed], or
 // the error and cause of ctx. A failed call deletes its keys, in the background if necessary.
 //
 // ttl is rounded down to milliseconds, and must exceed the drift plus [Options].StopMargin.
@@ -32,14 +32,30 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 // see "Turns" in docs/algorithm.md. With [Options].Polling, SkipHeld or Attempts, or if no node can
 // keep a queue, callers retry with backoff and jitter instead.
 //
-// ctx and Options.WaitLimit limit the wait, but not the life of the lock. When either ends,
-// the error wraps the class of the latest failure, such as [ErrHeld], or [ErrNoQuorum] if the
-// client knows of an outage; "Errors at a deadline" in docs/usage.md has the full rule. If ctx
-// ended, the error also wraps the error and cause of ctx. Errors that waiting cannot fix, such as
-// a wrong password on a majority of nodes, are returned at once. See [Client.TryAcquire] for ttl.
+// ctx and Options.WaitLimit limit the wait, but not the life of the lock. Errors that waiting
+// cannot fix, such as a wrong password on a majority of nodes, are returned at once. See
+// [Client.TryAcquire] for ttl.
 //
 // Locks are not reentrant. If ctx descends from the context of a lock of the same name that
 // this client holds, Acquire returns [ErrInvalid]. The error of a Try call then also wraps ErrHeld.
+//
+// # Errors at a deadline
+//
+// When ctx or WaitLimit ends the wait, the error wraps the first of these that applies, and also the
+// error and cause of ctx if that has ended. Lock sets, package once and [Trace] follow the same rule.
+//
+//  1. [ErrHeld], if the call was waiting for a holder in this client, or if its latest attempt found
+//     another owner's key during an outage.
+//  2. [ErrNoQuorum], if the client knows of an outage: connecting has taken a second, or
+//     [Client.Health] shows that too many nodes are down, have timed out, have just restarted or
+//     reject every command.
+//  3. The result of the latest attempt or poll, usually ErrHeld. The callers of one client share
+//     those results, except that of an outage that ended before the call began.
+//
+// A short limit can pass before any cause is known. The error then wraps only the error of ctx or,
+// after WaitLimit, is ErrNoQuorum with an empty [QuorumError].Nodes. A connected client knows of a
+// holder after two round trips. It knows of hung nodes after the node timeout, or after up to 1 s if
+// it was idle. If other callers are already waiting, add the time until their next poll.
 func (c *Client) Acquire(ctx context.Context, name string, ttl time.Duration, call ...CallOption) (*Lock, error) {
 	return c.acquire(ctx, name, ttl, call, callMode{wait: true})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -72,4 +73,37 @@ func ExampleJob_History() {
 		log.Fatal(err)
 	}
 	// Output: attempt 1 failed on web-1
+}
+
+// Give each tenant a job of its own, so that a failure repeats only that tenant's work.
+func Example_tenants() {
+	// A real program calls redlock.Open.
+	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{NodeTimeout: 5 * time.Second, RetryFor: 15 * time.Second})
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx := context.Background()
+
+	// Shuffle the tenants on each host. Otherwise all hosts wait for the same tenant.
+	tenants := []string{"north", "south"}
+	for _, i := range rand.Perm(len(tenants)) {
+		job, err := once.New(client, "settle:"+tenants[i], once.Day, nil)
+		if err != nil {
+			log.Fatal(err)
+		}
+		err = job.DoFor(ctx, "yesterday", func(context.Context, once.Period, *redlock.Lock) error {
+			fmt.Println("settling", tenants[i])
+			return nil
+		})
+		if err != nil {
+			log.Print(err) // go on with the other tenants
+		}
+	}
+
+	if err := client.Shutdown(ctx); err != nil {
+		log.Fatal(err)
+	}
+	// Unordered output:
+	// settling north
+	// settling south
 }

@@ -76,7 +76,8 @@ type Options struct {
 
 	// MaxAttempts limits how often a period starts on all hosts together, including starts that
 	// end in a crash. At the limit, the period is recorded as failed; see [ErrRecordedFailure].
-	// Every host needs the same value. By default there is no limit.
+	// Every host needs the same value, and a data loss can lower the count. By default there is no
+	// limit.
 	MaxAttempts int
 
 	// TTL is the TTL of the job's lock, and so limits how long a crashed host blocks the job. The

@@ -21,7 +21,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// These tests follow "Errors at a deadline" in docs/usage.md.
+// These tests follow "Errors at a deadline" in the comment of Client.Acquire.
 
 const shortLimit = 300 * time.Millisecond
 

@@ -9,7 +9,7 @@ import (
 )
 
 // conclude returns why a call that has run out of time does not have the lock, or nil if there is
-// no evidence. It implements "Errors at a deadline" in docs/usage.md.
+// no evidence. It implements "Errors at a deadline" in the comment of redlock.Client.Acquire.
 func (l *Loop) conclude() *Failure {
 	heldHere, latest, current := l.evidence()
 	outage := l.outage()
