@@ -5,7 +5,6 @@ package redlockprom_test
 import (
 	"context"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -101,13 +100,13 @@ func TestNoShippedAlertFiresForAnIntendedWait(t *testing.T) {
 	}
 }
 
-// withRunbooksRule appends the group of the runbook's example to the shipped rules.
+// withRunbooksRule appends the group of the runbook's optional rule to the shipped rules.
 func withRunbooksRule(t *testing.T, rules string) string {
-	runbook, err := os.ReadFile("../docs/runbook.md")
+	file, err := os.ReadFile("../docs/alerts_waiting.yaml")
 	require.NoError(t, err)
-	example := regexp.MustCompile("(?s)### RedlockCallersWait\n.*?```yaml\ngroups:\n(.*?)```").FindSubmatch(runbook)
-	require.NotNil(t, example)
-	return rules + string(example[1])
+	_, group, found := strings.Cut(string(file), "\ngroups:\n")
+	require.True(t, found)
+	return rules + group
 }
 
 // serve returns a program that uses the lock "ledger" and another lock after each pause. It also has

@@ -117,7 +117,7 @@ func TestThePlanOfTheManualNeedsNoNodes(t *testing.T) {
 }
 
 func TestTheCommandsOfTheREADMEWork(t *testing.T) {
-	commands := regexp.MustCompile(`(?m)^(\$ )?redlock .*`).FindAllString(recipe.Code(t, "README.md", "Import it"), -1)
+	commands := regexp.MustCompile(`(?m)^(\$ )?redlock .*`).FindAllString(recipe.Code(t, "README.md", "Lock any program"), -1)
 	said := startHost(t).run(0, strings.ReplaceAll(strings.Join(commands, "\n"), "$ ", ""))
 	assert.Regexp(t, `^holding the lock\nthe only run today\nJOB .*\nnightly +ok `, said)
 }

@@ -1,7 +1,10 @@
 package doccheck
 
 import (
+	"os"
+	"os/exec"
 	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,12 +13,23 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/yuin/goldmark/ast"
 	"golang.org/x/tools/txtar"
+
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 func TestGoBlocksCompile(t *testing.T) {
 	for _, problem := range trackedFiles(t).brokenSnippets(t) {
 		t.Error(problem)
 	}
+}
+
+func TestTheManualsExampleOfATestPasses(t *testing.T) {
+	source := filepath.Join(t.TempDir(), "report_test.go")
+	require.NoError(t, os.WriteFile(source, []byte(recipe.Code(t, "docs/usage.md", "Test your code")), 0o600))
+
+	output, err := exec.CommandContext(t.Context(), "go", "test", "-v", source).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	assert.Contains(t, string(output), "--- PASS: TestSend")
 }
 
 func TestLinksAndPageReferencesResolve(t *testing.T) {
