@@ -75,10 +75,11 @@ import (
 // check has succeeded. A command can therefore reach a former master for 2 s after a failover, and
 // while the Sentinel that go-redis has chosen does not answer in time.
 //
-// Extensions that reach a former master are lost. When the client finds a new master, it therefore
-// extends the keys of its locks, except detached ones, to outlast their validity. A lock whose key
-// has no quorum ends with [ErrLost]. While the new master refuses writes, the client tries again at
-// least every second, whatever Options.RetryFor says.
+// A release that reaches a former master is lost, so its key stays until it expires. Extensions are
+// lost too. When the client finds a new master, it therefore extends the keys of its locks, except
+// detached ones, to outlast their validity. A lock whose key has no quorum ends with [ErrLost].
+// While the new master refuses writes, the client tries again at least every second, whatever
+// Options.RetryFor says.
 //
 // Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote,
 // and the client cannot reconnect while all Sentinels are down. Before a failover, however, the
@@ -216,7 +217,8 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 
 // ClusterNode is like [RedisNode], but returns one node for a whole Redis Cluster. The node has one
 // vote, however many shards the Cluster has. A failover counts as the node losing its data, so a
-// single Cluster can admit a second holder.
+// single Cluster can admit a second holder. The assumption about clocks applies to every server, and
+// Options.RestartGuard to each master.
 //
 // opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
 // every process the same seeds. A seed without a host, such as ":7000", is the local machine.

@@ -49,8 +49,8 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 //  2. [ErrNoQuorum], if the client knows of an outage: connecting has taken a second, or
 //     [Client.Health] shows that too many nodes are down, have timed out, have just restarted or
 //     reject every command.
-//  3. The result of the latest attempt or poll, usually ErrHeld. The callers of one client share
-//     those results, except that of an outage that ended before the call began.
+//  3. The result of the latest attempt or poll, usually ErrHeld. Callers that wait for the same
+//     lock in one client share that result, but ignore an outage that ended before their call.
 //
 // A short limit can pass before any cause is known. The error then wraps only the error of ctx or,
 // after WaitLimit, is ErrNoQuorum with an empty [QuorumError].Nodes. A connected client knows of a

@@ -35,7 +35,7 @@ RECOMMENDATIONS:
 
 COMMAND COUNTS:
    Command counts are summed over all nodes. "Executed" adds the commands inside
-   scripts, as total_commands_processed does. A skip is a failed attempt on a
+   scripts, as total_commands_processed does. A skip is a lock attempt on a
    held lock. A wait includes acquiring and releasing the lock afterwards. The
    library keeps its connections open, whereas each redlock run connects anew.
    The counts assume no minimum hold.`
