@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,6 +56,47 @@ func TestAScaledRunStillFailsTheBrokenLocks(t *testing.T) {
 			assert.Equal(t, 6*time.Second, r.History.MaxTTL)
 		})
 	}
+}
+
+// A splittingLocker's attempts take a second, and fail if another client has started one at the same
+// instant, as in a split vote.
+type splittingLocker struct {
+	driver.Locker
+	starts *startTimes
+}
+
+// startTimes counts the attempts of all clients by their start.
+type startTimes struct {
+	mu    sync.Mutex
+	count map[time.Time]int
+}
+
+func (s *startTimes) add(start time.Time, n int) (total int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.count[start] += n
+	return s.count[start]
+}
+
+func (l splittingLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	start := time.Now()
+	l.starts.add(start, 1)
+	time.Sleep(time.Second)
+	if l.starts.add(start, 0) > 1 {
+		return nil, driver.ErrHeld
+	}
+	return l.Locker.TryAcquire(ctx, name, ttl)
+}
+
+func TestASlowLockIsMeasuredDespiteSplitVotes(t *testing.T) {
+	starts := &startTimes{count: map[time.Time]int{}}
+	connect := func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		locker, err := flaws{}.driver(ctx, nodes)
+		return splittingLocker{locker, starts}, err
+	}
+
+	r := simulate(t, harness.Config{Scenario: shipped(t, "crashed-holder"), Driver: connect})
+	assert.Equal(t, 6*time.Second, r.History.MaxTTL)
 }
 
 func TestATTLThatTheUserSetIsKeptAndTheAdviceLeadsToAVerdict(t *testing.T) {

@@ -102,14 +102,20 @@ func (c *client) work() {
 			h.use(dice.ForText("hold").In(traffic.Hold.Ends()), dice.ForText("extend").Chance(0.25))
 			continue
 		}
-
-		// A failed attempt holds its keys until its rollback. The jitter must grow with that time, or the
-		// clients of a correct lock can livelock in split votes.
-		limit := min(c.Log.Now()-start, MaxBackoff(c.Recovery))
-		if inject.Sleep(c.ctx, dice.ForText("backoff").In(0, limit)) != nil {
+		if c.backOff(dice, c.Log.Now()-start) != nil {
 			return
 		}
 	}
+}
+
+// backOff pauses after a failed call that took the given time. It returns an error if the client's
+// context ends first.
+//
+// A failed attempt holds its keys until its rollback. The jitter must grow with that time, or the
+// clients of a correct lock can livelock in split votes.
+func (c *client) backOff(dice chance.Dice, took time.Duration) error {
+	limit := min(took, MaxBackoff(c.Recovery))
+	return inject.Sleep(c.ctx, dice.ForText("backoff").In(0, limit))
 }
 
 // MaxBackoff returns the longest pause that a client adds after a failed call. It is small compared with

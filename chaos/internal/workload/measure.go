@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -61,6 +62,12 @@ func (c *client) measure() (times []time.Duration) {
 		if h := c.acquire(false, c.Recovery); h != nil {
 			h.release()
 			times = append(times, c.Log.Now()-start)
+			continue
+		}
+
+		dice := chance.Dice(c.Seed).For(uint64(c.number), uint64(i))
+		if c.backOff(dice, c.Log.Now()-start) != nil {
+			break
 		}
 	}
 	return times
