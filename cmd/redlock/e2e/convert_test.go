@@ -97,6 +97,16 @@ func TestTheConvertedCrontabLineRetriesAFailureWithoutAPing(t *testing.T) {
 	}
 }
 
+func TestABackfillOfTheConvertedCrontabLineWritesAnotherFile(t *testing.T) {
+	b := startBackup(t)
+	day := recentMonday().Format(time.DateOnly)
+	dayBefore := recentMonday().AddDate(0, 0, -1).Format(time.DateOnly)
+
+	b.tick(b.after, backupStatuses{})
+	b.tick(strings.Replace(b.after, day, dayBefore, 1), backupStatuses{})
+	assert.Equal(t, dayBefore+".gz\n"+day+".gz\n", b.run(0, "ls /var/backups/shop"))
+}
+
 func TestLeftoversWaitCoversAScriptThatFailsBeforeItsWait(t *testing.T) {
 	script := `exec > >(cat); (sleep 0.2; echo finished) & (exit 3); wait $!`
 	c := start(t).command(t, "run", "-leftovers", "wait", "lock", "bash", "-ec", script)
