@@ -71,18 +71,23 @@ type startTimes struct {
 	count map[time.Time]int
 }
 
-func (s *startTimes) add(start time.Time, n int) (total int) {
+func (s *startTimes) add(start time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.count[start] += n
-	return s.count[start]
+	s.count[start]++
+}
+
+func (s *startTimes) isShared(start time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.count[start] > 1
 }
 
 func (l splittingLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
 	start := time.Now()
-	l.starts.add(start, 1)
+	l.starts.add(start)
 	time.Sleep(time.Second)
-	if l.starts.add(start, 0) > 1 {
+	if l.starts.isShared(start) {
 		return nil, driver.ErrHeld
 	}
 	return l.Locker.TryAcquire(ctx, name, ttl)

@@ -60,28 +60,41 @@ func writeFlags(b *strings.Builder, c *cli.Command, wanted func(category string)
 	}
 }
 
-// paragraphs converts a help text to man(7) paragraphs. Indented blocks keep their formatting.
+// paragraphs converts a help text to man(7) paragraphs. Examples and tables keep their formatting.
 func paragraphs(text string) string {
 	if text == "" {
 		return ""
 	}
 
 	var b strings.Builder
+	underHeading := false
 	for _, block := range strings.Split(text, "\n\n") {
-		heading, rest, _ := strings.Cut(block, ":\n")
-		if heading != strings.ToUpper(heading) {
-			heading, rest = "", block
+		b.WriteString(".PP\n")
+		if heading, rest, _ := strings.Cut(block, ":\n"); heading == strings.ToUpper(heading) {
+			fmt.Fprintf(&b, ".B %s\n.br\n", escape(heading))
+			block, underHeading = rest, true
 		}
-		if b.WriteString(".PP\n"); heading != "" {
-			fmt.Fprintf(&b, ".B %s\n", escape(heading))
+		if underHeading {
+			block = unindent(block)
 		}
-		if strings.HasPrefix(rest, "   ") {
-			fmt.Fprintf(&b, ".RS 3\n.nf\n%s\n.fi\n.RE\n", escape(strings.ReplaceAll(rest[3:], "\n   ", "\n")))
-		} else {
-			fmt.Fprintf(&b, "%s\n", escape(rest))
+
+		switch {
+		case strings.HasPrefix(block, helpIndent): // an example
+			fmt.Fprintf(&b, ".RS 3\n.nf\n%s\n.fi\n.RE\n", escape(unindent(block)))
+		case strings.Contains(block, "  "): // a table
+			fmt.Fprintf(&b, ".nf\n%s\n.fi\n", escape(block))
+		default:
+			fmt.Fprintf(&b, "%s\n", escape(block))
 		}
 	}
 	return b.String()
+}
+
+// helpIndent is one level of indentation in a help text.
+const helpIndent = "   "
+
+func unindent(block string) string {
+	return strings.ReplaceAll(strings.TrimPrefix(block, helpIndent), "\n"+helpIndent, "\n")
 }
 
 // escape escapes the characters that are special in man(7) format.
