@@ -15,12 +15,12 @@ import (
 // Do runs fn while holding the named lock. It waits for the lock as [Client.Acquire] does,
 // keeps it alive according to [Options].KeepAlive, and releases it when fn returns or panics.
 // The context of fn is cancelled if the lock is lost, ctx ends or the client shuts down. If
-// that happens before fn starts, fn does not run, and Do leaves no [Options].MinHold marker. If ctx
-// was the cause, the error then wraps only the error of ctx.
+// that happens before fn starts, fn does not run, and Do leaves no [Options].MinHold marker.
 //
-// If fn did not run, Do returns the error of the acquisition. If fn failed or the
-// lock was lost, it returns a [RunError], also if only the release reveals the loss. [Ran]
-// tells the two apart. An unconfirmed release is reported only to [Trace].Released.
+// If fn did not run, Do returns the error of the acquisition, or else the reason for that
+// cancellation. If fn ran, and failed or lost its lock, Do returns a [RunError], also if only the
+// release reveals the loss. [Ran] tells the two apart. An unconfirmed release is reported only to
+// [Trace].Released.
 //
 // A lock prevents overlap, not repetition: a caller that waited runs fn after the previous
 // holder has finished. See [SkipHeld], [HoldAtLeast] and, for a scheduled job,

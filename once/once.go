@@ -10,9 +10,10 @@
 // entries can share a job.
 //
 // A period can run twice if a host dies between the end of the function and writing the record,
-// or if every node that has the record loses it or is unreachable. Each call restores the missing
-// copies of the records that it reads, and "redlock repair" restores all of them. If a second run
-// does harm, also store [Period].ID under a unique constraint in the job's own transaction.
+// if an outage prevents that write (see [ErrNotRecorded]), or if every node that has the record
+// loses it or is unreachable. Each call restores the missing copies of the records that it reads,
+// and "redlock repair" restores all of them. If a second run does harm, also store [Period].ID under
+// a unique constraint in the job's own transaction.
 package once
 
 import (

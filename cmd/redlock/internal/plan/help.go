@@ -21,9 +21,9 @@ EXIT STATUS:
 RECOMMENDATIONS:
    TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
    before an extension is due, and nodes are assumed to fail independently. The
-   default restart guard is the longer of the two planned TTLs.
+   default restart guard is the longer of the TTLs for Go and for redlock run.
 
-   The Go options set NodeTimeout and RetryFor. The command line has
+   The printed Go options set NodeTimeout and RetryFor. The command line has
    -node-timeout and -retry-for if the default timeout of 50ms is too short, or
    if you have set a node timeout, which the plan replaces. Retries last for
    three node timeouts, and at least 400ms. If -nodes has only one node, plan
