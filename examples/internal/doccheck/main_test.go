@@ -1,0 +1,12 @@
+package doccheck
+
+import (
+	"testing"
+
+	"github.com/quorumlock/redlock/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Clear()
+	m.Run()
+}
