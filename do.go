@@ -17,8 +17,8 @@ import (
 // The context of fn is cancelled if the lock is lost, ctx ends or the client shuts down. If
 // that happens before fn starts, fn does not run, and Do leaves no [Options].MinHold marker.
 //
-// If fn did not run, Do returns the error of the acquisition, or else the reason for that
-// cancellation. If fn ran, and failed or lost its lock, Do returns a [RunError], also if only the
+// If fn did not run, Do returns the error of the acquisition, or the reason why the context of fn
+// was cancelled. If fn ran, and failed or lost its lock, Do returns a [RunError], also if only the
 // release reveals the loss. [Ran] tells the two apart. An unconfirmed release is reported only to
 // [Trace].Released.
 //

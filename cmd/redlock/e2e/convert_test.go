@@ -97,6 +97,15 @@ func TestTheConvertedCrontabLineRetriesAFailureWithoutAPing(t *testing.T) {
 	}
 }
 
+func TestAFailedDumpOfTheConvertedCrontabLineKeepsAGoodFile(t *testing.T) {
+	b := startBackup(t)
+	file := "/var/backups/shop/" + recentMonday().Format(time.DateOnly) + ".gz"
+	b.run(0, "echo earlier rows | gzip >"+file)
+
+	b.tick(b.after, backupStatuses{dump: 1})
+	assert.Equal(t, "earlier rows\n", b.run(0, "gunzip <"+file))
+}
+
 func TestABackfillOfTheConvertedCrontabLineWritesAnotherFile(t *testing.T) {
 	b := startBackup(t)
 	day := recentMonday().Format(time.DateOnly)
