@@ -3,7 +3,7 @@ package app
 import (
 	"fmt"
 	"io"
-	"regexp"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 )
@@ -25,14 +25,20 @@ func printHelp(w io.Writer, template string, data any) {
 	}
 }
 
-// helpHeading matches a heading of a help text, such as "EXIT STATUS:", with the blank line before it.
-var helpHeading = regexp.MustCompile(`\n\n[A-Z ]+:\n`)
-
 // splitHelp splits a command's description at its first heading.
 func splitHelp(description string) (summary, details string) {
-	at := helpHeading.FindStringIndex(description)
-	if at == nil {
-		return description, ""
+	blocks := strings.Split(description, "\n\n")
+	for i, block := range blocks {
+		if _, _, found := cutHeading(block); found {
+			return strings.Join(blocks[:i], "\n\n"), strings.Join(blocks[i:], "\n\n")
+		}
 	}
-	return description[:at[0]], description[at[0]+len("\n\n"):]
+	return description, ""
+}
+
+// cutHeading reports whether a paragraph of a help text starts with a heading, such as "EXIT STATUS:".
+// If so, it returns the heading without its colon, and the rest of the paragraph.
+func cutHeading(block string) (heading, rest string, found bool) {
+	heading, rest, found = strings.Cut(block, ":\n")
+	return heading, rest, found && heading == strings.ToUpper(heading)
 }

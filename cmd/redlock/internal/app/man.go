@@ -70,7 +70,7 @@ func paragraphs(text string) string {
 	underHeading := false
 	for _, block := range strings.Split(text, "\n\n") {
 		b.WriteString(".PP\n")
-		if heading, rest, _ := strings.Cut(block, ":\n"); heading == strings.ToUpper(heading) {
+		if heading, rest, found := cutHeading(block); found {
 			fmt.Fprintf(&b, ".B %s\n.br\n", escape(heading))
 			block, underHeading = rest, true
 		}
