@@ -23,11 +23,26 @@ func TestGoBlocksCompile(t *testing.T) {
 	}
 }
 
-func TestTheManualsExampleOfATestPasses(t *testing.T) {
-	source := filepath.Join(t.TempDir(), "report_test.go")
-	require.NoError(t, os.WriteFile(source, []byte(recipe.Code(t, "docs/usage.md", "Test your code")), 0o600))
+// inFakeTime runs the manual's test in a synctest bubble, so that a stalled machine cannot use up
+// that test's wait limit.
+const inFakeTime = `package report
 
-	output, err := exec.CommandContext(t.Context(), "go", "test", "-v", source).CombinedOutput()
+import (
+	"testing"
+	"testing/synctest"
+)
+
+func TestSendInFakeTime(t *testing.T) { synctest.Test(t, TestSend) }
+`
+
+func TestTheManualsExampleOfATestPasses(t *testing.T) {
+	directory := t.TempDir()
+	example := filepath.Join(directory, "report_test.go")
+	runner := filepath.Join(directory, "runner_test.go")
+	require.NoError(t, os.WriteFile(example, []byte(recipe.Code(t, "docs/usage.md", "Test your code")), 0o600))
+	require.NoError(t, os.WriteFile(runner, []byte(inFakeTime), 0o600))
+
+	output, err := exec.CommandContext(t.Context(), "go", "test", "-v", "-run", "InFakeTime", example, runner).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	assert.Contains(t, string(output), "--- PASS: TestSend")
 }
