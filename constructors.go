@@ -239,8 +239,8 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // Every wake-up of a waiter is a PUBLISH, which the Cluster sends to all its servers. A hash tag in
 // Options.KeyPrefix puts all locks on one shard.
 //
-// If a server announces no host, or port 0 as a TLS-only Redis 7.0 does without "tls-cluster yes",
-// the node uses the host or port of the server that replied.
+// If a server announces no host, or port 0, the node uses the host or port of the server that
+// replied. A TLS-only Redis 7.0 announces port 0 unless it has "tls-cluster yes".
 //
 // With TLS, a server's certificate must match its own host. If the seed is a host name and the Cluster
 // announces IP addresses, the certificate must match the seed instead. So if each server has its own

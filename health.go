@@ -47,9 +47,9 @@ func (s NodeState) String() string {
 // readiness check, use [Client.Ping].
 //
 // While the client makes calls, waits or holds a lock, it checks a failed node again every 10 to 20 s.
-// An idle client sends nothing, so its states may be outdated. After a missing command or permission
-// has been added, its error remains until the client next uses that command, or is 15 minutes old.
-// A node that denies the use of the queue is faulty after each denial, until its next check.
+// An idle client sends nothing, so its states may be outdated. A node that lacks a command or a
+// permission can stay faulty until that command succeeds, for up to 15 minutes after the error. A
+// node that denies only the use of the queue is faulty after each denial, until its next check.
 type NodeHealth struct {
 	Node      string // the address, without a password
 	State     NodeState

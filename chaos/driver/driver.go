@@ -39,8 +39,8 @@ type Node struct {
 type Locker interface {
 	// TryAcquire makes one attempt to acquire the lock for ttl. It returns [ErrHeld] if another
 	// client has the lock. Other errors are expected during faults and do not end the run.
-	// If the lock has no validity left, the harness releases it and counts the call, which fails
-	// no check.
+	// If the lock has no validity left, the harness releases it and reports the number of such
+	// calls, which do not fail the run.
 	TryAcquire(ctx context.Context, name string, ttl time.Duration) (Lock, error)
 
 	// Close closes the client's connections and stops its goroutines. The harness also calls
