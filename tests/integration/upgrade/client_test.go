@@ -76,3 +76,11 @@ func (c *client) must(command string) {
 	c.t.Helper()
 	require.Equal(c.t, "ok", c.call(command), "%s: %s", c.owner, command)
 }
+
+// fence returns the fencing token of the client's latest lock.
+func (c *client) fence() int64 {
+	c.t.Helper()
+	token, err := strconv.ParseInt(c.call("fence"), 10, 64)
+	require.NoError(c.t, err)
+	return token
+}

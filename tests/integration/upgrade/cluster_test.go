@@ -141,6 +141,17 @@ func (c *cluster) run(wantStatus int, line []string) string {
 	return string(output)
 }
 
+// runUntilOwner starts a command line, and kills it once every node stores the lock "job" for owner.
+func (c *cluster) runUntilOwner(line []string, owner string) {
+	c.t.Helper()
+	child, err := process.StartChild(exec.Command(line[0], line[1:]...))
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { assert.NoError(c.t, child.Kill()) })
+
+	c.awaitOwner("job", owner, len(c.nodes))
+	require.NoError(c.t, child.Kill())
+}
+
 // commandLine returns the arguments for a subcommand of version v.
 func (c *cluster) commandLine(v version, subcommand string, args ...string) []string {
 	if subcommand == "run" || subcommand == "once" {

@@ -17,16 +17,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// The test in testdata/contention links several releases and the working tree into one program, so that
+// The test in testdata/contention links the release and the working tree into one program, so that
 // their clients can share simulated time. It is a soak test only because the build is slow.
-func TestSoakReleasesAndTheCurrentVersionShareAContendedLock(t *testing.T) {
+func TestSoakTheReleaseAndTheCurrentVersionShareAContendedLock(t *testing.T) {
 	soak.Only(t)
-	files := map[string]string{}
-	for _, commit := range []string{"301a50e", "1bca0070", "f69fd0a1"} {
-		overlayRelease(t, files, commit)
-	}
 	overlay := filepath.Join(t.TempDir(), "overlay.json")
-	config, err := json.Marshal(struct{ Replace map[string]string }{files})
+	config, err := json.Marshal(struct{ Replace map[string]string }{releaseOverlay(t)})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, config, 0o600))
 
@@ -36,12 +32,16 @@ func TestSoakReleasesAndTheCurrentVersionShareAContendedLock(t *testing.T) {
 	t.Logf("%s", output)
 }
 
-// overlayRelease adds the library of a commit to a build overlay, as the package testdata/COMMIT.
-func overlayRelease(t *testing.T, overlay map[string]string, commit string) {
+// releaseOverlay returns a build overlay that adds the released library as the package testdata/release.
+func releaseOverlay(t *testing.T) map[string]string {
 	t.Helper()
-	const module = `"github.com/quorumlock/redlock`
-	renamed := module + "/tests/integration/upgrade/testdata/" + commit
-	tree, copies := os.DirFS(checkout(t, commit)), t.TempDir()
+	const (
+		module  = `"github.com/quorumlock/redlock`
+		renamed = module + "/tests/integration/upgrade/testdata/release"
+	)
+	tree, copies := os.DirFS(release.directory(t)), t.TempDir()
+
+	overlay := map[string]string{}
 	for _, pattern := range []string{"*.go", "clock/*.go", "node/*.go", "quorum/*.go", "internal/*/*.go", "internal/*/lua/*"} {
 		names, err := fs.Glob(tree, pattern)
 		require.NoError(t, err)
@@ -53,7 +53,8 @@ func overlayRelease(t *testing.T, overlay map[string]string, commit string) {
 			require.NoError(t, err)
 			file := filepath.Join(copies, fmt.Sprint(len(overlay)))
 			require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(source, []byte(module), []byte(renamed)), 0o600))
-			overlay[path.Join("testdata", commit, name)] = file
+			overlay[path.Join("testdata/release", name)] = file
 		}
 	}
+	return overlay
 }

@@ -1,6 +1,11 @@
-// Package upgrade tests that released versions and the working tree can share Redis
-// servers and a database, as they do during a rolling upgrade. The stored formats are
-// listed in docs/upgrading.md.
+// Package upgrade tests that users can upgrade to the working tree:
+//
+//   - it reads the data of every stored format, as the format's first commit wrote it;
+//   - it shares Redis servers and a database with the release, as during a rolling upgrade;
+//   - its commands have the flags of the release;
+//   - the released adapters and chaos harness build with its library.
+//
+// The script checkout names the release, and docs/storage.md describes the stored data.
 //
 // The tests need redis-server and the git history (layers "process" and "history" of
 // REDLOCK_REQUIRE). They build every version as a separate program, and the test cache

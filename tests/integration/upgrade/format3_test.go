@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,8 +9,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
 const (
@@ -41,7 +38,7 @@ func testPeriodRecords(t *testing.T, c *cluster, a, b version) {
 	assert.NoFileExists(t, ranAgain)
 }
 
-// The once package and the "redlock once" command share the records and the lock of a job.
+// The once package and the "redlock once" command share the records of a job.
 func testGoRecords(t *testing.T, c *cluster, a, b version) {
 	earlier := time.Now().Add(-2 * time.Hour).Format(time.RFC3339)
 	args := func(flags string, job ...string) []string {
@@ -63,9 +60,13 @@ func testGoRecords(t *testing.T, c *cluster, a, b version) {
 	}
 	c.run(1, cli(a, "-period day -keep-failed bad", "false"))
 	assert.Contains(t, c.run(1, goJob(b, "-period day bad", "true")), "recorded as failed")
+}
 
-	other := cli(b, "-period day -wait 0 -held-exit 0 running", "false")
-	assert.Contains(t, c.run(0, goJob(a, "-period day running", other...)), "the lock is held")
+// The once package and the "redlock once" command share the lock of a job.
+func testRunningGoPeriods(t *testing.T, c *cluster, a, b version) {
+	flags := []string{"-period", "day", "-for", time.Now().UTC().Format(time.DateOnly)}
+	other := c.commandLine(b, "once", with(flags, "-wait 0 -held-exit 0 job false")...)
+	assert.Contains(t, c.run(0, c.goOnceLine(a, slices.Concat(flags, []string{"job"}, other)...)), "the lock is held")
 }
 
 // The flag -held-exit 0 applies only if the holder's owner string names the same period.
@@ -93,24 +94,35 @@ func testTickets(t *testing.T, c *cluster, a, b version) {
 
 func testUnlockMarkers(t *testing.T, c *cluster, a, b version) {
 	holder := c.startClient(b, clientOptions{owner: "holder"})
-	other := c.startClient(b, clientOptions{owner: "other"})
 	holder.must("acquire job")
-	c.awaitOwner("job", holder.owner, len(c.nodes))
-	value := c.nodes[0].Get(t.Context(), keyPrefix+"job").Val()
-	unlock := func(delay string) []string {
-		return []string{"-token", value, "-yes", "-reason", "test", "-even-if-alive", "-delay", delay, "job"}
-	}
-
-	line := c.commandLine(a, "unlock", unlock("1h")...)
-	delaying, err := process.StartChild(exec.Command(line[0], line[1:]...))
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, delaying.Kill()) })
-	c.awaitOwner("job", "holder (forced unlock) (finished)", len(c.nodes))
-	require.NoError(t, delaying.Kill())
+	value := c.leaveUnlockMarker(a, holder)
 
 	assert.Contains(t, holder.call("extend"), "lock lost")
+	requireUnlockMarker(t, c, b, value)
+}
+
+// unlockArgs returns the arguments with which "redlock unlock" frees the lock "job".
+func unlockArgs(value, delay string) []string {
+	return []string{"-token", value, "-yes", "-reason", "test", "-even-if-alive", "-delay", delay, "job"}
+}
+
+// leaveUnlockMarker lets version v replace the holder's lock "job" with a marker that lasts for
+// an hour. It returns the value of the lock.
+func (c *cluster) leaveUnlockMarker(v version, holder *client) string {
+	c.t.Helper()
+	c.awaitOwner("job", holder.owner, len(c.nodes))
+	value := c.nodes[0].Get(c.t.Context(), keyPrefix+"job").Val()
+	c.runUntilOwner(c.commandLine(v, "unlock", unlockArgs(value, "1h")...), holder.owner+" (forced unlock) (finished)")
+	return value
+}
+
+// requireUnlockMarker checks that version v honors the marker of the lock "job", and can remove it.
+func requireUnlockMarker(t *testing.T, c *cluster, v version, value string) {
+	t.Helper()
+	other := c.startClient(v, clientOptions{owner: "other"})
 	assert.Equal(t, "held by holder (forced unlock) (finished)", other.call("try job"))
-	assert.Contains(t, c.runCLI(b, 0, "inspect", "job"), "unlocking")
-	c.runCLI(b, 0, "unlock", unlock("1ms")...) // shortens the delay
+	assert.Contains(t, c.runCLI(v, 0, "inspect", "job"), "unlocking")
+
+	c.runCLI(v, 0, "unlock", unlockArgs(value, "1ms")...) // shortens the delay
 	other.must("acquire job")
 }

@@ -12,16 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// attemptTests run the current version together with a release that supports periods but ignores
-// attempt records.
-var attemptTests = map[string]func(t *testing.T, c *cluster, old, current version){
-	"status shows old records":               testStatusOfOldRecords,
-	"a skip stops old clients":               testSkipStopsOldClients,
-	"the attempt limit stops old clients":    testLimitStopsOldClients,
-	"an old unlock lets a period run again":  testOldUnlockAllowsARerun,
-	"an old success follows a newer failure": testOldSuccessAfterAFailure,
-}
-
 // today returns the flags of a daily schedule whose next boundary is at least 11 hours away, and
 // the ID of its current period.
 func today() (flags []string, id string) {
@@ -58,17 +48,6 @@ func (c *cluster) latestPeriod(v version, wantStatus int, args ...string) string
 	return p.State + " by " + p.Owner
 }
 
-// deleteRecord deletes a record with the "redlock unlock" command of version v.
-func (c *cluster) deleteRecord(v version, name string) {
-	c.t.Helper()
-	var value string
-	require.Eventually(c.t, func() bool {
-		value = c.nodes[0].Get(c.t.Context(), keyPrefix+name).Val()
-		return value != ""
-	}, hangTimeout, pollInterval)
-	c.runCLI(v, 0, "unlock", "-token", value, "-yes", "-reason", "test", name)
-}
-
 // The status command gets no schedule flags, so it must read the schedule from the attempt.
 func testAttempts(t *testing.T, c *cluster, a, b version) {
 	daily, id := today()
@@ -100,51 +79,4 @@ func testSkips(t *testing.T, c *cluster, a, b version) {
 	// The job "false" fails the test unless it is skipped.
 	c.runCLI(b, 0, "once", with(daily, "-wait 1m job false")...)
 	c.run(0, c.goOnceLine(b, with(daily, "-for "+id+" job false")...))
-}
-
-func testStatusOfOldRecords(t *testing.T, c *cluster, old, current version) {
-	daily, id := today()
-	c.runCLI(old, 0, "once", with(daily, "job true")...)
-	assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0))
-	assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0, with(daily, "job")...))
-
-	c.runCLI(old, 1, "once", with(daily, "-keep-failed bad false")...)
-	assert.Equal(t, "failed by "+old.name, c.latestPeriod(current, 1, "bad"))
-
-	c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" go true")...))
-	assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0, "go"))
-}
-
-func testSkipStopsOldClients(t *testing.T, c *cluster, old, current version) {
-	daily, id := today()
-	c.runCLI(current, 0, "skip", append(with(daily, "-for "+id+" job -reason"), "\"it\"\nfailed")...)
-	c.runCLI(old, 0, "once", with(daily, "job false")...)
-	c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" job false")...))
-	assert.Equal(t, "skipped by current", c.latestPeriod(current, 0, "job"))
-
-	c.deleteRecord(old, "job#done:"+id)
-	c.runCLI(current, 1, "once", with(daily, "job false")...)
-}
-
-func testLimitStopsOldClients(t *testing.T, c *cluster, old, current version) {
-	daily, id := today()
-	c.runCLI(current, 1, "once", with(daily, "-max-attempts 1 job false")...)
-	c.runCLI(old, statusRecordedFailure, "once", with(daily, "job true")...)
-	assert.Contains(t, c.run(1, c.goOnceLine(old, with(daily, "-for "+id+" job true")...)), "recorded as failed")
-}
-
-func testOldUnlockAllowsARerun(t *testing.T, c *cluster, old, current version) {
-	daily, id := today()
-	c.runCLI(current, 0, "once", with(daily, "job true")...)
-	c.deleteRecord(old, "job#done:"+id)
-	c.runCLI(current, 1, "once", with(daily, "job false")...)
-	assert.Equal(t, "failed by current", c.latestPeriod(current, 1, "job"))
-}
-
-func testOldSuccessAfterAFailure(t *testing.T, c *cluster, old, current version) {
-	daily, _ := today()
-	c.runCLI(current, 1, "once", with(daily, "job false")...)
-	c.runCLI(old, 0, "once", with(daily, "job true")...)
-	c.runCLI(current, 0, "once", with(daily, "job false")...)
-	assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0, "job"))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,71 +17,56 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// In each feature test, version a writes the data first and version b must understand it.
-var features = []struct {
-	name   string
-	format int // the stored format that introduced the feature
-	test   func(t *testing.T, c *cluster, a, b version)
-}{
-	{"locks", 1, testLocks},
-	{"queues", 2, testQueues},
-	{"hold markers", 2, testHoldMarkers},
-	{"fences", 2, testFences},
-	{"guard table", 2, testGuardTable},
-	{"run", 2, testRun},
-	{"once records", 2, testOnceRecords},
-	{"switch to periods", 2, testSwitchToPeriods},
-	{"period records", 3, testPeriodRecords},
-	{"running periods", 3, testRunningPeriods},
-	{"package once", 3, testPackageOnce},
-	{"records of package once", 3, testGoRecords},
-	{"tickets", 3, testTickets},
-	{"unlock markers", 3, testUnlockMarkers},
-	{"attempts", 4, testAttempts},
-	{"attempt limits", 4, testAttemptLimits},
-	{"skips", 4, testSkips},
-}
+// In a featureTest, version a writes the data first and version b must understand it.
+type featureTest func(t *testing.T, c *cluster, a, b version)
 
-// clusterTests are the feature tests that also run on a Redis Cluster, which format 4 introduced.
-var clusterTests = map[string]func(t *testing.T, c *cluster, a, b version){
-	"locks":        testLocks,
-	"queues":       testQueues,
-	"fences":       testFences,
-	"once records": testOnceRecords,
-	"attempts":     testAttempts,
+var features = []struct {
+	name           string
+	test           featureTest
+	onRedisCluster bool // the test also runs on a Redis Cluster
+}{
+	{name: "locks", test: testLocks, onRedisCluster: true},
+	{name: "queues", test: testQueues, onRedisCluster: true},
+	{name: "hold markers", test: testHoldMarkers},
+	{name: "fences", test: testFences, onRedisCluster: true},
+	{name: "guard table", test: testGuardTable},
+	{name: "run", test: testRun},
+	{name: "once records", test: testOnceRecords, onRedisCluster: true},
+	{name: "switch to periods", test: testSwitchToPeriods},
+	{name: "period records", test: testPeriodRecords},
+	{name: "running periods", test: testRunningPeriods},
+	{name: "package once", test: testPackageOnce},
+	{name: "records of package once", test: testGoRecords},
+	{name: "running periods of package once", test: testRunningGoPeriods},
+	{name: "tickets", test: testTickets},
+	{name: "unlock markers", test: testUnlockMarkers},
+	{name: "attempts", test: testAttempts, onRedisCluster: true},
+	{name: "attempt limits", test: testAttemptLimits},
+	{name: "skips", test: testSkips},
 }
 
 // The queue node, the fencing counter and the Cluster key names depend on the lock's name and its
 // hash tag. With one name, the versions could agree by chance.
 var lockNames = []string{"settle", "bill", "report", "export", "{eu}audit"}
 
-func TestReleasesShareDataWithTheCurrentVersion(t *testing.T) {
+// Fencing tokens start at the wall clock in microseconds, so they would increase even without
+// a shared counter. This value is more than a century ahead.
+const futureToken int64 = 8e15
+
+func TestTheReleaseSharesDataWithTheCurrentVersion(t *testing.T) {
 	process.Need(t)
-	current := buildVersion(t, unreleased)
-	c, redisCluster := startCluster(t), startRedisCluster(t)
-	for _, release := range releases {
-		t.Run(release.name, func(t *testing.T) {
-			old := buildVersion(t, release)
-			bothWays := func(c *cluster, name string, test func(t *testing.T, c *cluster, a, b version)) {
-				t.Run(name+"/old to new", func(t *testing.T) { test(t, c.reset(t), old, current) })
-				t.Run(name+"/new to old", func(t *testing.T) { test(t, c.reset(t), current, old) })
-			}
-			for _, f := range features {
-				if f.format <= release.format {
-					bothWays(c, f.name, f.test)
-				}
-			}
-			if release.format == 3 {
-				for name, test := range attemptTests {
-					t.Run(name, func(t *testing.T) { test(t, c.reset(t), old, current) })
-				}
-			}
-			if release.format >= 4 {
-				for name, test := range clusterTests {
-					bothWays(redisCluster, "Redis Cluster/"+name, test)
-				}
-			}
-		})
+	old, current := buildVersion(t, release), buildVersion(t, unreleased)
+	standalone, redisCluster := startCluster(t), startRedisCluster(t)
+	bothWays := func(c *cluster, name string, test featureTest) {
+		t.Run(name+"/old to new", func(t *testing.T) { test(t, c.reset(t), old, current) })
+		t.Run(name+"/new to old", func(t *testing.T) { test(t, c.reset(t), current, old) })
+	}
+
+	for _, f := range features {
+		bothWays(standalone, f.name, f.test)
+		if f.onRedisCluster {
+			bothWays(redisCluster, "Redis Cluster/"+f.name, f.test)
+		}
 	}
 }
 
@@ -110,9 +94,15 @@ func testQueues(t *testing.T, c *cluster, a, b version) {
 			c.awaitQueue(name, i+1)
 			require.NoError(t, waiter.Pause())
 		}
-		requireHandoff(t, c, name, holder, waiters)
-		requireHandoff(t, c, name, waiters[0], waiters[1:])
-		waiters[1].must("release")
+
+		previous := holder
+		for i, next := range waiters {
+			requireHandoff(t, c, name, previous, waiters[i:])
+			require.NoError(t, next.Resume())
+			require.Equal(t, "ok", next.receive())
+			previous = next
+		}
+		previous.must("release")
 	}
 }
 
@@ -147,9 +137,6 @@ func requireHandoff(t *testing.T, c *cluster, name string, holder *client, waite
 	require.NoError(t, notifications.Unsubscribe(ctx))
 	_, err = notifications.Receive(ctx)
 	require.NoError(t, err)
-
-	require.NoError(t, next.Resume())
-	require.Equal(t, "ok", next.receive())
 }
 
 func testHoldMarkers(t *testing.T, c *cluster, a, b version) {
@@ -168,14 +155,11 @@ func testFences(t *testing.T, c *cluster, a, b version) {
 	first := c.startClient(a, clientOptions{owner: "first", fencing: true})
 	second := c.startClient(b, clientOptions{owner: "second", fencing: true})
 	for _, name := range lockNames {
-		// Tokens start at the wall clock in microseconds, so they would increase even without
-		// a shared counter. This value is more than a century ahead.
-		last := int64(8e15)
+		last := futureToken
 		first.must(fmt.Sprint("raise ", name, " ", last))
 		for _, holder := range []*client{second, first, second} {
 			holder.must("acquire " + name)
-			token, err := strconv.ParseInt(holder.call("fence"), 10, 64)
-			require.NoError(t, err)
+			token := holder.fence()
 			require.Greater(t, token, last, name)
 			last = token
 			holder.must("release")
@@ -198,12 +182,16 @@ func testGuardTable(t *testing.T, c *cluster, a, b version) {
 	claim := func(by *client, token int64) error {
 		return db.QueryRow(by.call("sql sqlite claim"), "job", token).Scan(new(int64))
 	}
+	stored := func() (token int64) {
+		require.NoError(t, db.QueryRow(second.call("sql sqlite read"), "job").Scan(&token))
+		return token
+	}
+
 	require.NoError(t, claim(first, 10))
+	assert.EqualValues(t, 10, stored())
 	require.ErrorIs(t, claim(second, 9), sql.ErrNoRows)
 	require.NoError(t, claim(second, 11))
-	var stored int64
-	require.NoError(t, db.QueryRow(first.call("sql sqlite read"), "job").Scan(&stored))
-	assert.EqualValues(t, 11, stored)
+	assert.EqualValues(t, 11, stored())
 }
 
 func testRun(t *testing.T, c *cluster, a, b version) {
@@ -229,7 +217,7 @@ func testOnceRecords(t *testing.T, c *cluster, a, b version) {
 	assert.NoFileExists(t, ranAgain)
 }
 
-// The current version uses -period, and the release uses only -keep.
+// The current version uses -period, and the other version uses only -keep.
 func testSwitchToPeriods(t *testing.T, c *cluster, a, b version) {
 	// The next boundary is 12 hours away.
 	offset := time.Duration(time.Now().UTC().Hour()-12) * time.Hour

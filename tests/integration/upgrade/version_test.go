@@ -15,32 +15,45 @@ import (
 
 const workingTree = "../../.."
 
-// A release describes a source tree.
-type release struct {
-	name   string // the commit, or "current" for the working tree
-	format int    // the stored format that it implements
+// A source describes a source tree.
+type source struct {
+	name    string // a commit, "release" or "current"
+	format  int    // the stored format that it implements
+	hasOnce bool   // whether it has package once
 }
 
 var (
-	// releases has the newest release of each stored format.
-	releases   = []release{{"e71536b", 1}, {"2e577bd", 2}, {"301a50e", 3}, {"f69fd0a1", 4}}
-	unreleased = release{"current", 4}
+	release    = source{name: "release", format: 4, hasOnce: true}
+	unreleased = source{name: "current", format: 4, hasOnce: true}
 )
+
+// directory returns the root of the source tree.
+func (s source) directory(t *testing.T) string {
+	t.Helper()
+	switch s {
+	case unreleased:
+		return workingTree
+	case release:
+		return checkout(t)
+	default:
+		return checkout(t, s.name)
+	}
+}
 
 // A version holds the programs built from one source tree.
 type version struct {
 	name   string
 	client string // path of testdata/client
 	cli    string // path of cmd/redlock; empty for format 1
-	once   string // path of testdata/once; empty for formats 1 and 2
+	once   string // path of testdata/once; empty without package once
 }
 
-// checkout returns a directory with the sources of a commit.
-func checkout(t *testing.T, commit string) string {
+// checkout returns a directory with the sources of a commit, or of the release if no commit is given.
+func checkout(t *testing.T, commit ...string) string {
 	t.Helper()
 	const commitNotFound = 3
 	var stderr strings.Builder
-	cmd := exec.CommandContext(t.Context(), "bash", "checkout", commit)
+	cmd := exec.CommandContext(t.Context(), "bash", append([]string{"checkout"}, commit...)...)
 	cmd.Stderr = &stderr
 	dir, err := cmd.Output()
 	if cmd.ProcessState.ExitCode() == commitNotFound {
@@ -50,25 +63,22 @@ func checkout(t *testing.T, commit string) string {
 	return strings.TrimSpace(string(dir))
 }
 
-// buildVersion builds the programs of a release.
-func buildVersion(t *testing.T, r release) version {
+// buildVersion builds the programs of a source tree.
+func buildVersion(t *testing.T, s source) version {
 	t.Helper()
-	dir := workingTree
-	if r != unreleased {
-		dir = checkout(t, r.name)
-	}
+	dir := s.directory(t)
 	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)
 	var sources []string
 	files := []string{"main.go", "format2.go", "format3.go"} // format 4 needs no further commands
-	for _, file := range files[:min(r.format, len(files))] {
+	for _, file := range files[:min(s.format, len(files))] {
 		sources = append(sources, filepath.Join(testdata, "client", file))
 	}
-	v := version{name: r.name, client: build(t, dir, sources...)}
-	if r.format > 1 {
+	v := version{name: s.name, client: build(t, dir, sources...)}
+	if s.format > 1 {
 		v.cli = build(t, dir, "./cmd/redlock")
 	}
-	if r.format > 2 {
+	if s.hasOnce {
 		v.once = build(t, dir, filepath.Join(testdata, "once", "main.go"))
 	}
 	return v

@@ -33,7 +33,7 @@ func testPackageOnce(t *testing.T, c *cluster, a, b version) { runDays(t, c, a, 
 func TestSoakGoAndTwoCommandsSucceedOncePerDayForAYear(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	runDays(t, startCluster(t), buildVersion(t, releases[len(releases)-1]), buildVersion(t, unreleased), 365)
+	runDays(t, startCluster(t), buildVersion(t, release), buildVersion(t, unreleased), 365)
 }
 
 // runDays lets the CLI and the once package of both versions compete for a daily job. A released

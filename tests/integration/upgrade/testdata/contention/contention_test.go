@@ -20,8 +20,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
-	v301a50e "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/301a50e"
-	vf69fd0a1 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/f69fd0a1"
+	released "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/release"
 )
 
 const (
@@ -61,28 +60,15 @@ func versionOf[Options, CallOption any, Lock interface{ Release(context.Context)
 }
 
 func TestAMixedFleetIsFairAndNoSlowerThanAnOldFleet(t *testing.T) {
-	current := versionOf(redlock.New)
-	for _, release := range []struct {
-		name     string
-		version  version
-		minRatio float64 // of the mixed fleet's throughput to the old fleet's
-	}{
-		{"301a50e", versionOf(v301a50e.New), 1},
-		// This release is as fast as the current version, so jitter decides which fleet is ahead.
-		{"f69fd0a1", versionOf(vf69fd0a1.New), 0.98},
-	} {
-		t.Run(release.name, func(t *testing.T) {
-			t.Parallel()
-			old := release.version
-			before := contend(t, old)
-			// In this order, each version follows both itself and the other version in the queue.
-			mixed := contend(t, old, old, current, current)
-			t.Logf("old: %+v\nmixed: %+v", before, mixed)
-			assert.Equal(t, slices.Repeat([]int{turns}, clients), mixed.shares)
-			assert.GreaterOrEqual(t, mixed.locksPerSecond, release.minRatio*before.locksPerSecond)
-			assert.Positive(t, mixed.announcements)
-		})
-	}
+	old, current := versionOf(released.New), versionOf(redlock.New)
+	before := contend(t, old)
+	// In this order, each version follows both itself and the other version in the queue.
+	mixed := contend(t, old, old, current, current)
+	t.Logf("old: %+v\nmixed: %+v", before, mixed)
+	assert.Equal(t, slices.Repeat([]int{turns}, clients), mixed.shares)
+	// The release is as fast as the current version, so jitter decides which fleet is ahead.
+	assert.GreaterOrEqual(t, mixed.locksPerSecond, 0.98*before.locksPerSecond)
+	assert.Positive(t, mixed.announcements)
 }
 
 type result struct {

@@ -1,0 +1,32 @@
+package upgrade
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// "go get" upgrades the library without the other modules, which import its internal packages.
+func TestTheReleasedModulesBuildWithTheCurrentLibrary(t *testing.T) {
+	library, err := filepath.Abs(workingTree)
+	require.NoError(t, err)
+	released := release.directory(t)
+
+	workspace := filepath.Join(t.TempDir(), "go.work")
+	runGo := func(args ...string) {
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Dir = released
+		cmd.Env = append(os.Environ(), "GOWORK="+workspace)
+		output, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+	}
+
+	runGo("work", "init", library)
+	for _, module := range []string{"chaos", "redlockgocron", "redlockotel", "redlockprom"} {
+		runGo("work", "use", filepath.Join(released, module))
+	}
+	runGo("build", "./chaos/harness", "./redlockgocron", "./redlockotel", "./redlockprom")
+}
