@@ -6,6 +6,7 @@
 // The tests read the files that git tracks, except those in testdata directories, and check that
 //
 //   - every Go code block in a Markdown file compiles against the workspace;
+//   - so do the release's Go blocks, Example functions and example programs, which need the git history;
 //   - the test in docs/usage.md passes;
 //   - every relative link and image leads to a tracked file, and every anchor to a heading;
 //   - every page and anchor under docs/ that a Go, YAML or shell file mentions exists;
