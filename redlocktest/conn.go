@@ -2,8 +2,10 @@ package redlocktest
 
 import (
 	"context"
+	"slices"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/disconnect"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -15,9 +17,17 @@ type conn struct {
 
 	listening     int  // node.downs at its last OpQueue; guarded by node.mu
 	reportsUptime bool // guarded by node.mu
+
+	disconnects disconnect.Reporter
 }
 
-func newConn(n *Node) *conn { return &conn{node: n, since: unconnected, listening: unconnected} }
+func newConn(n *Node) *conn {
+	c := &conn{node: n, since: unconnected, listening: unconnected}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.conns = append(n.conns, c)
+	return c
+}
 
 // Conn returns a new connection to the node, for use by another client. The connection shares
 // the node's name, keys and faults. Closing it does not affect other connections.
@@ -72,6 +82,7 @@ func (c *conn) Close() error {
 	n := c.node
 	n.mu.Lock()
 	c.closed = true
+	n.conns = slices.DeleteFunc(n.conns, func(other *conn) bool { return other == c })
 	replies := n.breakLocked(c, redlock.ErrClosed)
 	n.wakeLocked()
 	n.mu.Unlock()
@@ -82,6 +93,7 @@ func (c *conn) Close() error {
 // Send implements node.Node. It answers only after unlocking the mutex, because the receiver may
 // call Send again.
 func (c *conn) Send(r *node.Request) {
+	c.disconnects.Observe(r)
 	n := c.node
 	n.mu.Lock()
 	if err := c.refusalLocked(); err != nil {

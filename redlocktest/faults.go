@@ -1,6 +1,11 @@
 package redlocktest
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/disconnect"
+)
 
 // mode determines how a node treats incoming requests.
 type mode uint8
@@ -14,7 +19,8 @@ const (
 // Down simulates a killed server or a network that rejects packets. New requests fail
 // immediately with VoteNotSent and a "connection refused" error. Outstanding requests fail with
 // a "connection reset" error and VoteUnknown, or VoteQueued if they are parked. Commands that a
-// hung node had not executed are lost.
+// hung node had not executed are lost. As with Redis, clients notice that their connections have
+// ended, so a holder confirms its lock soon after the node is up again.
 //
 // Keys are kept and continue to expire; see [Node.Restart] for a restart that loses
 // them. Queues are also kept, but a waiter is skipped until its client sends another OpQueue.
@@ -46,18 +52,27 @@ func (n *Node) Resume() {
 // changeMode changes the mode and delivers the resulting answers.
 func (n *Node) changeMode(next func(now mode) mode) {
 	n.mu.Lock()
+	wasDown := n.mode == down
 	n.mode = next(n.mode)
 	n.wakeLocked()
 	var replies []reply
+	var broken []*conn
 	switch n.mode {
 	case down:
 		n.downs++
 		replies = n.breakLocked(nil, errReset)
 		n.held = nil
+		if !wasDown {
+			broken = slices.Clone(n.conns)
+		}
 	case up:
 		replies = n.resumeLocked()
 	}
 	n.mu.Unlock()
+
+	for _, c := range broken {
+		c.disconnects.Report(disconnect.AllKeys)
+	}
 	give(replies)
 }
 

@@ -56,6 +56,7 @@ type Node struct {
 	process process
 
 	mode    mode
+	conns   []*conn       // the connections that are not closed
 	downs   int           // number of Down calls; each one breaks all connections
 	changed chan struct{} // closed when mode changes or a connection is closed
 	slow    time.Duration // delay of each answer

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/internal/disconnect"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -29,6 +30,8 @@ type link struct {
 	server *server
 	client int
 	number int
+
+	disconnects disconnect.Reporter
 
 	// guarded by sim.mu
 	closed   bool
@@ -109,6 +112,7 @@ func (l *link) Close() error {
 
 // Send implements [node.Node].
 func (l *link) Send(r *node.Request) {
+	l.disconnects.Observe(r)
 	l.sim.mu.Lock()
 	refused := error(nil)
 	switch {
@@ -177,6 +181,7 @@ func (l *link) breakWith(err error) {
 	if gone {
 		l.endSubscription(sub, err)
 	}
+	l.disconnects.Report(disconnect.AllKeys)
 	for i, m := range inFlight { // 1 ns apart, so that their callers wake in a deterministic order
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteUnknown, Err: err})

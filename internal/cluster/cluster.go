@@ -131,6 +131,16 @@ func (m Map) Masters() []string {
 	return slices.Compact(addrs)
 }
 
+// MasterOf returns the address of the master for slot, or "" if the slot has none.
+func (m Map) MasterOf(slot uint16) string {
+	for _, r := range m {
+		if r.Start <= int(slot) && int(slot) <= r.End {
+			return r.Nodes[0].Addr
+		}
+	}
+	return ""
+}
+
 // Servers returns the IDs of the masters and their replicas, by address.
 func (m Map) Servers() map[string]string {
 	ids := map[string]string{}

@@ -56,6 +56,17 @@ func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 	return result
 }
 
+// Renew resets the TTL of an attempt that has won but is not a lock yet. Its result replaces that of Set,
+// and the validity counts from just before the call.
+func (k *Key) Renew(ctx context.Context) Result {
+	r := newRound(&k.tracker, roundstate.Vote, k.tracker.fencedCommand(node.OpExtend, k.ttl, k.fence))
+	r.broadcast(true)
+
+	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
+	result.unconfirmed = !result.Won
+	return result
+}
+
 // awaitQuorum waits for the votes of an attempt. With the loss guard, it limits the wait for votes
 // beyond the quorum, so that a hung node does not use up the validity.
 func (k *Key) awaitQuorum(ctx context.Context, r *round) Result {

@@ -57,8 +57,9 @@ const (
 
 // health is the record of a node's recent behavior. The zero value is a healthy node.
 type health struct {
-	reach reach
-	down  bool // a dial or connection failed, and the client has not reached the node since
+	reach      reach
+	down       bool // a dial or connection failed, and the client has not reached the node since
+	dialFailed bool // with down: the client has failed to connect, rather than only lost a connection
 
 	rejections [node.OpCount]rejection // by operation
 	login      error                   // a problem with the credentials that fails no request yet
@@ -123,6 +124,8 @@ func (h *health) state() State {
 	}
 }
 
+func (h *health) isUnreachable() bool { return h.down && h.dialFailed }
+
 // isRejecting reports whether the node's latest reply was an error that other requests will probably
 // get too, as from a server that is loading. Other faulty nodes may still vote: a missing permission,
 // for example, concerns only some commands or keys.
@@ -186,6 +189,7 @@ func (h *health) failed(a node.Answer, now time.Time) bool {
 		// A request that timed out unsent is no evidence that the node is back.
 		h.reach, h.down = silent, h.down && a.Vote != node.VoteUnknown
 	} else {
+		h.dialFailed = h.isUnreachable() || a.Vote == node.VoteNotSent
 		h.reach, h.down = refusing, true
 	}
 	return h.changedFrom(state, now)
@@ -195,7 +199,8 @@ func (h *health) failed(a node.Answer, now time.Time) bool {
 // leaves reach unchanged, because the error does not tell how long a request would wait.
 func (h *health) connectFailed(err error, now time.Time) bool {
 	state := h.state()
-	h.down, h.err, h.errAt = true, err, now
+	h.down, h.dialFailed = true, true
+	h.err, h.errAt = err, now
 	return h.changedFrom(state, now)
 }
 

@@ -24,6 +24,14 @@ func (s *Set) Route(key string) string {
 	return strings.Join(masters, ",")
 }
 
+// ShardOf returns the address of the master for key if the node is sharded, and otherwise "".
+func (m *Member) ShardOf(key string) string {
+	if m.shards == nil {
+		return ""
+	}
+	return m.shards.node.ShardOf(key)
+}
+
 // shardHealth keeps a health record for each master of a sharded node. With a single record, the
 // answers of a failing master and of a working one would make the node's state flap.
 type shardHealth struct {

@@ -116,6 +116,7 @@ func (c *Cluster) routeLocked(v *view) {
 	for addr, s := range c.shards {
 		switch {
 		case slices.Contains(v.masters, s):
+			s.asMaster.Store(v)
 			s.start.Do(s.startLocked)
 		case slices.Contains(previous.masters, s):
 			s.neededAt = time.Now() // keep the shard open for its pending requests

@@ -1,9 +1,11 @@
 // Package retry decides when an acquisition makes its next attempt, and why the last one
 // failed. Between attempts a caller waits behind other callers of its client, waits in a
 // node's queue, or backs off. A [Follower] polls at a waiter's pace, but makes no attempts.
-// A [Budget] decides whether any kind of call tries again in an outage.
+// A [Budget] decides whether any kind of call tries again in an outage, and a [Redialer]
+// when a failed node is asked again for a holder.
 //
-// Nothing here affects safety. Waiting only decides who tries; a quorum decides who holds.
+// While the nodes keep their keys, nothing here affects safety. Waiting only decides who tries; a
+// quorum decides who holds.
 //
 // # Failed attempts
 //

@@ -50,17 +50,17 @@ func (r *Round) advance(out []Action) []Action {
 // isSettled reports whether the result is the same whatever the awaited nodes answer.
 func (r *Round) isSettled() bool {
 	mayWin := (r.yes | r.awaited).Len() >= r.Need
+	lacksEssential := r.awaited&r.Essential != 0
 	switch r.Goal {
 	case Vote:
 		wantsMore := !r.quorumSuffices && r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
-		lacksEssential := r.awaited&r.Essential != 0
 		return !mayWin || r.Won() && !wantsMore && !lacksEssential
 	case Check:
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
 		won, lost := r.Outcome()
 		mayLose := (r.no | r.awaited).Len() > len(r.token.slots)-r.Need
-		return won || lost || !mayWin && !mayLose
+		return won && !lacksEssential || lost || !mayWin && !mayLose
 	case Release:
 		return r.deleted.Len() >= r.Need // any other answer leaves open whether the lock was lost
 	default:

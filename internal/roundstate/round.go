@@ -24,7 +24,7 @@ type Plan struct {
 	Nodes     nodeset.Mask
 	Required  nodeset.Mask // nodes that get their request even if they are suspect
 	Ignored   nodeset.Mask // nodes whose answers are neither awaited nor counted
-	Essential nodeset.Mask // nodes whose answers a Vote awaits even after it has won
+	Essential nodeset.Mask // nodes whose answers a Vote or a Check awaits even after it has won
 
 	// Suspects are the nodes whose last request timed out. The round is decided without them once
 	// the other nodes have answered. With Fallback, it waits for them if they can complete a
