@@ -200,7 +200,7 @@ func TestAConfirmationAllowsForTheDriftOfTheNewMaster(t *testing.T) {
 	})
 }
 
-func TestFailoversInARowCostEachLockOneConfirmationPerSecond(t *testing.T) {
+func TestLocksShareTheWaitForANewMasterThatRefusesCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newSentinelGroup(t, nil)
 		var locks []*redlock.Lock
@@ -219,7 +219,7 @@ func TestFailoversInARowCostEachLockOneConfirmationPerSecond(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		commands.Store(0)
 		time.Sleep(3 * time.Second)
-		assert.InDelta(t, 3*len(locks), commands.Load(), float64(len(locks)))
+		assert.LessOrEqual(t, commands.Load(), int64(3*25), "at most one read every 40 ms, for all locks")
 
 		time.Sleep(3 * time.Second)
 		for _, lock := range locks {

@@ -137,19 +137,26 @@ func TestANodeWithANarrowACLRecoversFromAStallUnderTheRestartGuard(t *testing.T)
 		client := network.client(t, guarded())
 		time.Sleep(time.Second)
 
+		lock := mustAcquire(t, client, guard)
+		time.Sleep(time.Second)
+
 		stallEnd := time.Now().Add(200 * ms)
 		network.setFault(func(p packet) fate {
 			switch {
 			case p.isLockCommand() && !p.contains(lockName):
 				return fate{reply: "NOPERM No permissions to access a key"}
 			case p.server == 0 && time.Now().Before(stallEnd):
-				return fate{copies: -1}
+				return fate{delay: time.Until(stallEnd)}
 			default:
 				return fate{}
 			}
 		})
 
-		mustAcquire(t, client, guard)
+		// After a stalled acquisition, the confirmation would reach the node before the recheck does.
+		require.NoError(t, lock.Extend(t.Context(), guard))
+		time.Sleep(time.Second)
+		require.Equal(t, redlock.NodeSuspect, client.Health()[0].State)
+
 		time.Sleep(25 * time.Second)
 		health := client.Health()[0]
 		assert.Equal(t, redlock.NodeUp, health.State, health.Err)

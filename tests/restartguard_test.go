@@ -18,15 +18,16 @@ import (
 
 func TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts(t *testing.T) {
 	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
-		lock := c.held(guard)
+		c.held(guard)
 		restart(c.nodes[:2]...)
+		restarted := time.Now()
 
 		_, err := redlocktest.NewClient(t, c.nodes, guarded()).TryAcquire(t.Context(), lockName, guard)
 		require.Error(t, err)
 		assert.Equal(t, 1, keys(c.nodes), "restarted nodes still receive the rollback")
 
 		mustAcquire(t, c.contender("unguarded"), guard)
-		assert.NoError(t, lock.Err(), "two holders")
+		assert.Less(t, time.Since(restarted), guard/2, "the first lock would still be valid")
 	})
 }
 

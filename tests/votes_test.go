@@ -3,6 +3,7 @@
 package tests
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -220,9 +221,9 @@ func TestAVoteThatARestartErasedMakesNoStrongQuorum(t *testing.T) {
 		c.nodes[0].Restart()
 		require.NoError(t, holder.Extend(ctx, ttl))
 		time.Sleep(2 * time.Second)
-		c.nodes[2].Down()
+		c.nodes[2].Answer(errors.New("BUSY")) // keeps the connection, so the holder makes no confirmation
 		require.NoError(t, holder.Extend(ctx, 2*ttl))
-		c.nodes[2].Up()
+		c.nodes[2].Answer(nil)
 		c.nodes[1].Forget()
 
 		require.NoError(t, (<-attempt).err)

@@ -73,13 +73,6 @@ func (a *Activity) Leave() {
 	}
 }
 
-// IsBusy reports whether an operation is running.
-func (a *Activity) IsBusy() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.running > 0
-}
-
 // Wait waits until no operation is running. It returns ctx.Err() if ctx ends first.
 func (a *Activity) Wait(ctx context.Context) error {
 	a.mu.Lock()

@@ -30,7 +30,7 @@ type downtime struct {
 // 0 if that has not happened.
 func (s *Set) RecoveredAt() time.Duration { return time.Duration(s.downtimes.recoveredAt.Load()) }
 
-// record records how many servers of node i are unreachable now.
+// record records that the number of unreachable servers of node i has changed.
 func (d *downtimes) record(i, servers int, now time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -39,7 +39,7 @@ func (d *downtimes) record(i, servers int, now time.Duration) {
 	before := own.servers
 	own.servers = servers
 	switch {
-	case before == 0 && servers > 0:
+	case before == 0:
 		own.from = now
 	case servers < before:
 		own.to = now

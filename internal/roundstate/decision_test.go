@@ -88,9 +88,9 @@ func TestAVoteWaitsForTheWantedVotesOnlyWhileTheyArePossible(t *testing.T) {
 	})
 }
 
-func TestOnlyAWonVoteWaitsForAnEssentialNode(t *testing.T) {
+func TestOnlyAWonVoteOrCheckWaitsForAnEssentialNode(t *testing.T) {
 	exploreVotes(t, Plan{Essential: nodeset.Bit(2)}, func(w *world, c *call, settled bool, _ func(func())) {
-		lacking := c.Goal == Vote && c.Won() && c.Pending().Has(2)
+		lacking := (c.Goal == Vote || c.Goal == Check) && c.Won() && c.Pending().Has(2)
 		w.check(c.woken == (settled && !lacking), "the caller waits for node 2 only after a majority")
 	})
 }
