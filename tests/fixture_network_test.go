@@ -92,14 +92,19 @@ func (n *network) uniform() float64 {
 
 func (n *network) upTo(d time.Duration) time.Duration { return time.Duration(n.uniform() * float64(d)) }
 
-// client returns a connected client.
-func (n *network) client(t *testing.T, opts *redlock.Options) *redlock.Client {
+// options returns the options that lead to each server.
+func (n *network) options() []*redis.Options {
 	nodes := make([]*redis.Options, len(n.servers))
 	for i, server := range n.servers {
 		nodes[i] = server.Options()
 		nodes[i].Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, i) }
 	}
-	client, err := redlock.New(nodes, opts)
+	return nodes
+}
+
+// client returns a connected client.
+func (n *network) client(t *testing.T, opts *redlock.Options) *redlock.Client {
+	client, err := redlock.New(n.options(), opts)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	require.NoError(t, client.Connect(t.Context()))

@@ -1,0 +1,218 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// These tests follow the rule Grace in docs/algorithm.md.
+
+// defaultGrace is the grace for jobTTL: a second to reconnect, and the default StopMargin.
+const defaultGrace = 2 * time.Second
+
+// requireAcquiredAfter fails unless standby gets a fresh lock between grace and a second later.
+func requireAcquiredAfter(t *testing.T, grace time.Duration, standby <-chan acquired) {
+	t.Helper()
+	recovered := time.Now()
+	got := <-standby
+	require.NoError(t, got.err)
+	assert.WithinRange(t, got.at, recovered.Add(grace), recovered.Add(grace+time.Second))
+	assert.Greater(t, got.lock.Remaining(), jobTTL-time.Second, "the grace has used up validity")
+}
+
+func TestAWaiterHoldsBackAfterAMajorityWasDown(t *testing.T) {
+	for name, call := range map[string]redlock.CallOption{
+		"queueing": func(*redlock.Options) {},
+		"polling":  func(o *redlock.Options) { o.Polling = true },
+	} {
+		for _, count := range []int{1, 3, 5} {
+			for _, down := range []time.Duration{20 * ms, 3 * time.Second} {
+				t.Run(fmt.Sprintf("%s, %d nodes, down for %v", name, count, down), func(t *testing.T) {
+					withDeployments(t, count, func(t *testing.T, d deployment) {
+						lock := mustAcquire(t, d.newClient(), jobTTL)
+						standby := startStandby(t, d.newClient(), call)
+
+						restartEmpty(down, d.nodes...)
+						time.AfterFunc(100*ms, func() { assert.ErrorIs(t, lock.Err(), redlock.ErrLost) })
+						requireAcquiredAfter(t, defaultGrace, standby)
+					})
+				})
+			}
+		}
+	}
+}
+
+// A waiter asks only its queue node, which may be the node that stays up.
+func TestAWaiterNoticesAnyMajorityGoDown(t *testing.T) {
+	for survivor := range 3 {
+		withDeployments(t, 3, func(t *testing.T, d deployment) {
+			mustAcquire(t, d.newClient(), jobTTL)
+			standby := startStandby(t, d.newClient())
+
+			restartEmpty(20*ms, d.nodes[(survivor+1)%3], d.nodes[(survivor+2)%3])
+			recovered := time.Now()
+			got := <-standby
+			require.NoError(t, got.err)
+			assert.GreaterOrEqual(t, got.at.Sub(recovered), defaultGrace)
+		})
+	}
+}
+
+func TestAWaiterHoldsBackIfRestartsLeftNoTimeForARepair(t *testing.T) {
+	withDeployments(t, 3, func(t *testing.T, d deployment) {
+		lock := mustAcquire(t, d.newClient(), jobTTL)
+		standby := startStandby(t, d.newClient())
+
+		for _, n := range d.nodes {
+			restartEmpty(10*ms, n)
+		}
+		requireAcquiredAfter(t, defaultGrace, standby)
+		requireLost(t, lock)
+	})
+}
+
+func TestAWaiterHoldsBackForAHolderOfItsOwnClient(t *testing.T) {
+	withDeployments(t, 3, func(t *testing.T, d deployment) {
+		client := d.newClient()
+		_, err := client.Acquire(t.Context(), lockName, jobTTL)
+		require.NoError(t, err)
+		standby := startStandby(t, client)
+
+		restartEmpty(time.Second, d.nodes...)
+		requireAcquiredAfter(t, defaultGrace, standby)
+	})
+}
+
+func TestTheGraceCoversAnyStopMargin(t *testing.T) {
+	for _, margin := range []time.Duration{5 * time.Second, 25 * time.Second} {
+		withFixture(t, 3, &redlock.Options{StopMargin: margin, Fencing: true}, func(t *testing.T, c *fixture) {
+			mustAcquire(t, c.contender("holder"), jobTTL)
+			standby := startStandby(t, c.client)
+
+			restartEmpty(time.Second, c.nodes...)
+			requireAcquiredAfter(t, time.Second+margin, standby)
+		})
+	}
+}
+
+func TestAWaiterKeepsNewCallersOutDuringItsGrace(t *testing.T) {
+	withDeployments(t, 3, func(t *testing.T, d deployment) {
+		mustAcquire(t, d.newClient(), jobTTL)
+		startStandby(t, d.newClient())
+		restartEmpty(20*ms, d.nodes...)
+
+		time.Sleep(defaultGrace / 2)
+		_, err := d.newClient().TryAcquire(t.Context(), lockName, jobTTL)
+		assert.ErrorIs(t, err, redlock.ErrHeld)
+	})
+}
+
+func TestAWaiterThatGivesUpInItsGraceReportsAHolderAndLeavesNoKey(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		first := startStandby(t, c.client, redlock.WaitAtMost(1500*ms))
+		second := startStandby(t, c.client)
+		restartEmpty(20*ms, c.nodes...)
+
+		requireAcquiredAfter(t, defaultGrace, second)
+		requireClass(t, redlock.ErrHeld, (<-first).err)
+	})
+}
+
+func TestAWaiterWhoseKeysVanishInItsGraceGetsNoLockFromThem(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client)
+		restartEmpty(20*ms, c.nodes...)
+
+		time.Sleep(defaultGrace / 2)
+		occupy("rival", jobTTL, c.nodes...)
+		time.Sleep(jobTTL - time.Second)
+		assert.Empty(t, standby)
+		assert.NoError(t, (<-standby).err)
+	})
+}
+
+func TestShutdownEndsAGrace(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client)
+		restartEmpty(20*ms, c.nodes...)
+		time.Sleep(defaultGrace / 2)
+		require.Equal(t, 3, keys(c.nodes))
+
+		assert.Zero(t, durationOf(func() { assert.NoError(t, c.client.Shutdown(t.Context())) }))
+		assert.ErrorIs(t, (<-standby).err, redlock.ErrClosed)
+		assert.Zero(t, keys(c.nodes))
+	})
+}
+
+func TestCallersThatSawNoHolderLockAsSoonAsTheNodesStart(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		c.each((*redlocktest.Node).Down)
+		time.AfterFunc(time.Second, func() { c.each((*redlocktest.Node).Up) })
+
+		took := durationOf(func() {
+			var callers sync.WaitGroup
+			for range 10 {
+				callers.Go(func() { assert.NoError(t, c.client.Do(t.Context(), lockName, jobTTL, nothing)) })
+			}
+			callers.Wait()
+		})
+		assert.Less(t, took, time.Second+defaultGrace/2)
+	})
+}
+
+func TestAProxyThatClosesHealthyConnectionsDelaysNoHandoff(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		withNetwork(t, count, 2*ms, func(t *testing.T, n *network) {
+			ctx, cancel := context.WithTimeout(t.Context(), 21*time.Second)
+			defer cancel()
+
+			var (
+				workers    sync.WaitGroup
+				mu         sync.Mutex
+				freeSince  = time.Now()
+				longestGap time.Duration
+			)
+			work := func(context.Context, *redlock.Lock) error {
+				mu.Lock()
+				defer mu.Unlock()
+				longestGap = max(longestGap, time.Since(freeSince))
+				time.Sleep(47 * ms)
+				freeSince = time.Now()
+				return nil
+			}
+			for range 3 {
+				client := n.client(t, nil)
+				workers.Go(func() {
+					for ctx.Err() == nil {
+						_ = client.Do(ctx, lockName, jobTTL, work) // only the gaps matter
+					}
+				})
+			}
+
+			for range 4 {
+				time.Sleep(5 * time.Second)
+				for _, server := range n.servers {
+					server.Down()
+					server.Up()
+				}
+			}
+			workers.Wait()
+			assert.Less(t, longestGap, 200*ms, "%d nodes", count)
+			assert.Less(t, time.Since(freeSince), 200*ms, "%d nodes", count)
+		})
+	}
+}
