@@ -23,7 +23,7 @@ const (
 // A redial decides when a sender dials again, and which error requests get until then. It does no
 // I/O, and is guarded by the sender's mutex.
 //
-// The backoff grows after each failure, up to a second, and is reset when a new connection
+// The backoff grows with each failure after its end, up to a second, and is reset when a new connection
 // answers a command. Each pause has a jitter of ±50%, so that clients that see the same stall do
 // not all reconnect at the same moment.
 //
@@ -179,7 +179,14 @@ func (r *redial) dialSucceeded(took time.Duration) {
 
 // dialFailed records a failed dial.
 func (r *redial) dialFailed(err error, now time.Time) {
-	r.backOff(err, now, min(2*r.pause, maxRedial))
+	if now.Before(r.until) {
+		// Connect dials during the backoff too. If that made the backoff grow, requests would still be
+		// refused long after a brief outage.
+		r.failed = err
+	} else {
+		r.backOff(err, now, min(2*r.pause, maxRedial))
+	}
+
 	r.silentAt = time.Time{}
 	if isTimeout(err) || errors.Is(err, errNotConnected) {
 		r.silentAt = now

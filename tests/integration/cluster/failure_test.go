@@ -113,7 +113,11 @@ func TestPromotingAStaleReplicaAdmitsASecondHolderOnOneClusterButNotOnThree(t *t
 			c.masters[0].Down()
 			c.takeOver()
 			assert.ErrorIs(t, openClient(t, redlock.Options{}, urls...).try(name), want)
-			assert.NoError(t, first.Err(), "the first holder has noticed nothing")
+			if clusters == 1 {
+				waitUntil(t, "the first holder learns of the loss", func() bool { return first.Err() != nil })
+			} else {
+				waitUntil(t, "the first holder repairs the new master", func() bool { return c.replicas[0].stores(first) })
+			}
 		})
 	}
 }

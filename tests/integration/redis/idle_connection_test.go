@@ -193,6 +193,7 @@ func testForgottenConnections(t *testing.T, l layer, w connKind) {
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
 	forget := func() {
+		time.Sleep(silence) // a holder still uses its connections just after it has replaced them
 		for _, p := range proxies {
 			p.Silence()
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/node"
 )
 
 // clientName identifies the connections of the clients under test in CLIENT LIST.
@@ -96,28 +97,6 @@ func strictTrace(t *testing.T) *redlock.Trace {
 	}
 }
 
-// everyStep acquires, extends and releases a lock, and calls disturb before each step. It checks
-// that each step reaches every node.
-func everyStep(t *testing.T, client *redlock.Client, masters []master, disturb func()) {
-	t.Helper()
-	name := rand.Text()
-	all := func(what string, is func(m master) bool) {
-		t.Helper()
-		for _, m := range masters {
-			eventually(t, bound, what+" on every node", func() bool { return is(m) })
-		}
-	}
-	disturb()
-	lock := acquire(t, client, name, time.Minute)
-	all("the key", func(m master) bool { return strings.HasPrefix(get(m, name), lock.Token()) })
-	disturb()
-	require.NoError(t, lock.Extend(context.Background(), time.Hour))
-	all("the extension", func(m master) bool { return pttl(m, name) > time.Minute })
-	disturb()
-	require.NoError(t, lock.Release(context.Background()))
-	all("the release", func(m master) bool { return get(m, name) == "" })
-}
-
 func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -125,18 +104,18 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 		rounds  int
 		disturb func(t *testing.T, masters []master)
 	}{
-		"killed": {50, func(t *testing.T, masters []master) {
+		"killed": {150, func(t *testing.T, masters []master) {
 			for _, m := range masters {
 				disconnect(m)
 			}
 		}},
-		"timed out": {1, func(t *testing.T, masters []master) {
+		"timed out": {3, func(t *testing.T, masters []master) {
 			eventually(t, bound, "the connections are closed", func() bool {
 				timeOutIdle(t, masters)
 				return !slices.ContainsFunc(masters, func(m master) bool { return len(connections(m)) > 0 })
 			})
 		}},
-		"restarted": {5, func(t *testing.T, masters []master) {
+		"restarted": {15, func(t *testing.T, masters []master) {
 			for _, m := range masters {
 				m.Down()
 				m.Up()
@@ -149,19 +128,23 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 			opts := patient()
 			opts.Trace = strictTrace(t)
 			var unanswered atomic.Int64
-			opts.Trace.Answered = func(redlock.AnsweredInfo) { unanswered.Add(-1) }
-			client := newClient(t, named(masters), opts)
-			// A call returns at the quorum, but a connection is idle only once its reply is read.
-			beginStep := func() {
-				eventually(t, bound, "every reply", func() bool { return unanswered.Load() == 0 })
-				unanswered.Add(int64(len(masters)))
+			opts.Trace.Answered = func(i redlock.AnsweredInfo) {
+				assert.Equal(t, node.VoteYes, i.Vote, i)
+				unanswered.Add(-1)
 			}
-			everyStep(t, client, masters, beginStep)
+			client := newClient(t, named(masters), opts)
+
+			// Ping writes as an acquisition does, but leaves no holder that would use the connections.
+			write := func() {
+				unanswered.Add(int64(len(masters)))
+				require.NoError(t, client.Ping(t.Context()))
+				// A call returns at the quorum, but a connection is idle only once its reply is read.
+				eventually(t, bound, "every reply", func() bool { return unanswered.Load() == 0 })
+			}
+			write()
 			for range c.rounds {
-				everyStep(t, client, masters, func() {
-					beginStep()
-					c.disturb(t, masters)
-				})
+				c.disturb(t, masters)
+				write()
 			}
 			for _, m := range masters {
 				eventually(t, bound, "one connection", func() bool { return len(connections(m)) == 1 })
@@ -169,6 +152,28 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 			require.NoError(t, client.Close())
 		})
 	}
+}
+
+// A holder redials at once, so its calls race with the new connections and with its confirmations.
+func TestAHolderExtendsAndReleasesRightAfterItsConnectionsEnd(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	masters := startServers(t, 5, process.Config{})
+	client := newClient(t, options(masters), patient())
+	disconnectAll := func() {
+		for _, m := range masters {
+			disconnect(m)
+		}
+	}
+
+	for range 50 {
+		lock := acquire(t, client, rand.Text(), time.Minute)
+		disconnectAll()
+		require.NoError(t, lock.Extend(t.Context(), time.Hour))
+		disconnectAll()
+		require.NoError(t, lock.Release(t.Context()))
+	}
+	eventuallyClean(t, masters, bound)
 }
 
 // A server at maxclients accepts a connection, sends an error, and closes the connection.

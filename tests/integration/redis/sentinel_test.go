@@ -65,16 +65,13 @@ func TestALockOnThreeSentinelGroupsSurvivesAFailoverThatLosesItsKey(t *testing.T
 	}
 	excluded()
 
+	promoted := asMaster(t, groups[0].Replica)
+	require.Empty(t, get(promoted, "job"), "the failover will lose the key")
 	require.NoError(t, groups[0].Master.Kill())
 	groups[0].Failover()
-	promoted := asMaster(t, groups[0].Replica)
-	require.Empty(t, get(promoted, "job"), "the failover lost the key")
 	reach(t, rival, "", promoted)
 	excluded()
-	eventually(t, bound, "an extension restores the key on the new master", func() bool {
-		require.NoError(t, lock.Extend(t.Context(), failoverTTL))
-		return holdsLock(promoted, lock)
-	})
+	eventually(t, bound, "the holder repairs the new master", func() bool { return holdsLock(promoted, lock) })
 
 	// From here on, every quorum includes the new master.
 	require.NoError(t, groups[1].Master.Kill())
@@ -105,7 +102,7 @@ func TestAFailoverOfASingleGroupAllowsTwoHoldersAndIsNotSeenAsARestart(t *testin
 	require.NoError(t, g.Master.Kill())
 	g.Failover()
 	eventually(t, bound, "the new master grants the lock", func() bool { return try() == nil })
-	require.NoError(t, first.Err(), "the first holder has not noticed")
+	eventually(t, bound, "the first holder learns of the loss", func() bool { return errors.Is(first.Err(), redlock.ErrLost) })
 }
 
 func TestAnExtensionReachesANewMasterThatFirstRefusesWrites(t *testing.T) {
