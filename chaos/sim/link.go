@@ -176,12 +176,15 @@ func (l *link) breakWith(err error) {
 	inFlight, queue := l.inFlight, l.queue
 	l.inFlight, l.queue = nil, nil
 	l.conn = l.sim.newConnection()
-	sub, gone := l.sub, l.closed || l.server.down != ""
+	closed := l.closed
+	sub, gone := l.sub, closed || l.server.down != ""
 	l.sim.mu.Unlock()
 	if gone {
 		l.endSubscription(sub, err)
 	}
-	l.disconnects.Report(disconnect.AllKeys)
+	if !closed { // like the real transport, which reports a timeout too, but not its own Close
+		l.disconnects.Report(disconnect.AllKeys)
+	}
 	for i, m := range inFlight { // 1 ns apart, so that their callers wake in a deterministic order
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteUnknown, Err: err})
