@@ -158,6 +158,8 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 		"clock-step":    "two clients held the lock; the scenario breaks assumption A1 (clocks)",
 		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
 		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",
+
+		"rolling-restart-empty": "no violation; the scenario breaks assumption A2 (memory)",
 	}
 	for _, name := range scenarios.Names() {
 		t.Run(name, func(t *testing.T) {
@@ -168,6 +170,18 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 			assert.Equal(t, cmp.Or(reasons[strings.TrimSuffix(name, "-spaced")], "no violation"), r.Reason)
 			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
 		})
+	}
+}
+
+func TestOnlyALockThatRepairsItsKeysSurvivesEmptyRollingRestarts(t *testing.T) {
+	for seed := uint64(1); seed <= 2; seed++ {
+		s := shipped(t, "rolling-restart-empty")
+
+		ours := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: seed})
+		assert.Equal(t, harness.Pass, ours.Verdict, ours.Reason)
+
+		textbook := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Seed: seed})
+		assert.Equal(t, "two clients held the lock; the scenario breaks assumption A2 (memory)", textbook.Reason)
 	}
 }
 
