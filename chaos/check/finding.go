@@ -20,6 +20,8 @@ const (
 	CheckResult    = "result"
 	CheckDuration  = "duration"
 	CheckUpkeep    = "upkeep"
+	CheckConfirm   = "confirmation"
+	CheckGrace     = "grace"
 	CheckFence     = "fence order"
 	CheckIdle      = "idle"
 	CheckOrder     = "order"

@@ -15,6 +15,7 @@ type index struct {
 	disrupted disruptions
 
 	interrupts  map[int]string        // the marks of package interrupt, by call number
+	skipsHeld   map[int]bool          // the calls with the option SkipHeld, by number
 	maskedSteps map[int]history.Spans // each node's clock steps; empty without the loss guard
 
 	// These maps are built on first use. All checks share them, and must not modify them.
@@ -26,7 +27,7 @@ type index struct {
 }
 
 func newIndex(h *history.History) *index {
-	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}}
+	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}, skipsHeld: map[int]bool{}}
 	x.disrupted, x.maskedSteps = newDisruptions(x.Intervals), maskedSteps(x.Intervals)
 	x.keysByToken = sync.OnceValue(x.groupKeysByToken)
 	x.ticketDuties = sync.OnceValue(x.findTicketDuties)
@@ -35,6 +36,8 @@ func newIndex(h *history.History) *index {
 		switch e := &x.Events[i]; {
 		case e.Kind == history.Started:
 			x.starts = append(x.starts, e)
+		case e.Kind == history.Begin && e.Text == interrupt.SkipHeld:
+			x.skipsHeld[e.Call] = true
 		case e.Kind == history.Failed && interrupt.IsMark(e.Text):
 			x.interrupts[e.Call] = e.Text
 		}

@@ -96,8 +96,7 @@ func (x *index) wonAtDeadline(l *history.Lock, c *history.Call) bool {
 // learn anything about c's name. Other sets report the former holder of that earlier name, but with
 // SkipHeld the caller would then skip a job that nobody is running.
 func (x *index) reachedNameLate(c *history.Call) bool {
-	skips := func(e history.Event) bool { return e.Call == c.Number && e.Text == interrupt.SkipHeld }
-	if c.Set == 0 || !slices.ContainsFunc(x.Events, skips) {
+	if c.Set == 0 || !x.skipsHeld[c.Number] {
 		return false
 	}
 

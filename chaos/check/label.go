@@ -31,6 +31,8 @@ var descriptions = map[string]string{
 	CheckResult:    "a call returned the wrong result",
 	CheckDuration:  "a call exceeded its time limit",
 	CheckUpkeep:    "a lock was not renewed or repaired correctly",
+	CheckConfirm:   "a holder ignored the restart of a node",
+	CheckGrace:     "a waiter got the lock too soon after an outage",
 	CheckFence:     "fencing tokens were out of order",
 	CheckIdle:      "a waiter ignored a free lock",
 	CheckOrder:     "a queued waiter was overtaken too often",

@@ -18,6 +18,8 @@ const (
 	unfinished = "the run ended early"
 	unused     = "the workload did not use the feature"
 	unlimited  = "the plan sets no limit"
+
+	earlierRelease = "the history is from a release without this rule"
 )
 
 // lacks reports whether any of the needs is unmet, and stores the first reason for the Outcome of

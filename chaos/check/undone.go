@@ -15,6 +15,7 @@ import (
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
 //   - the call returned, if the loss guard delayed the attempt and extended its key;
+//   - the call returned or its grace was over, if the attempt won after the outage of a majority;
 //   - the last fault ended that kept this client's deletes from this node;
 //   - the last pause or clock fault of the client ended, which delays the timers of its cleanup.
 //
@@ -67,6 +68,7 @@ type cleanupRules struct {
 	*index
 	lockEnds  map[string]lockEnd       // by token
 	delayEnds map[string]time.Duration // by token; see delayedUntil
+	graceEnd  func(*history.Key) time.Duration
 	dutyFor   func(*history.Key) (duty, bool)
 	obstacles map[link]history.Spans // the cache of obstaclesOn
 }
@@ -79,7 +81,8 @@ func (x *index) cleanupRules() *cleanupRules {
 		lockEnds[b.Token] = lockEnd{over: max(end.over, b.To, b.Released), held: end.held || b.Released == 0}
 	}
 	return &cleanupRules{
-		index: x, lockEnds: lockEnds, delayEnds: x.delayedUntil(), dutyFor: x.duties(), obstacles: map[link]history.Spans{},
+		index: x, lockEnds: lockEnds, delayEnds: x.delayedUntil(), graceEnd: x.graceEnds(),
+		dutyFor: x.duties(), obstacles: map[link]history.Spans{},
 	}
 }
 
@@ -98,7 +101,7 @@ func (r *cleanupRules) deletionOf(k *history.Key) (deletion, bool) {
 
 	obstacles := r.obstaclesOn(link{k.Node, client})
 	limit := r.Timeout + r.Clean
-	from := max(k.From, end.over, r.delayEnds[k.Token])
+	from := max(k.From, end.over, r.delayEnds[k.Token], r.graceEnd(k))
 	due := from + limit
 	for {
 		last, ok := obstacles.Last(history.Span{From: due - limit, To: due})

@@ -106,6 +106,12 @@ type Header struct {
 	LossWindow time.Duration `json:"loss_window,omitempty"`
 	MinDelay   time.Duration `json:"min_delay,omitempty"`
 
+	// Confirms means that a holder confirms its lock when a node comes back, and MinGrace is the shortest
+	// true time for which a waiter holds back after the outage of a majority. Both are zero in the
+	// histories of releases without those rules.
+	Confirms bool          `json:"confirms,omitempty"`
+	MinGrace time.Duration `json:"min_grace,omitempty"`
+
 	// LateBy is how long after the end of a fault a request that it delayed may arrive.
 	LateBy time.Duration `json:"late_by,omitempty"`
 

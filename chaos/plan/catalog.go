@@ -53,6 +53,7 @@ var Catalog = []Maker{
 	{"together", together},
 	{"fast-alike", fastAlike},
 	{"long-work", longWork},
+	{"long-holds", longHolds},
 	{"short-leases", shortLeases},
 	{"hung-node", hungNode},
 	{"connections", connections},

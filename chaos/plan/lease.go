@@ -125,6 +125,27 @@ func longWork(seed uint64, nodes int) Plan {
 	return p
 }
 
+// longHolds has a TTL so long that no extension is due soon after a restart, and so that the grace
+// exceeds every other wait. A lock that is granted while a minority is down needs a repair.
+func longHolds(seed uint64, nodes int) Plan {
+	p := base("long-holds", nodes)
+	p.About = "nodes are killed and restart with their keys, while locks with a long TTL are held and awaited"
+	p.Expect = "the holder confirms its lock on each node that is back; a waiter holds back after the outage of a majority"
+	p.TTLs, p.Length = []time.Duration{10 * time.Second}, 30*time.Second
+	p.Fencing = seed%2 == 0
+	p.Traffic.Hold, p.Traffic.Patience = Span{500 * time.Millisecond, 3 * time.Second}, Span{2 * time.Second, 10 * time.Second}
+	p.Traffic.Try, p.Traffic.Polling, p.Traffic.Abandon = 0.1, 0.2, 0
+	p.Traffic.Callers = []int{2} // client 1 also has a local waiter
+
+	p.repeat(seed, 900*time.Millisecond, 2500*time.Millisecond, func(d chance.Dice) Step {
+		if d.For(1).Chance(0.5) {
+			return Step{Fault: Kill, Nodes: p.majority(d)}
+		}
+		return Step{Fault: Kill, Nodes: p.minority(d)}
+	})
+	return p
+}
+
 func shortLeases(seed uint64, nodes int) Plan {
 	p := base("short-leases", nodes)
 	p.About = "TTLs so short that one attempt can use them up"

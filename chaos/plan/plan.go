@@ -230,6 +230,12 @@ func (p *Plan) Margin() time.Duration {
 	return p.onFastestClient(least)
 }
 
+// MinGrace returns the minimum true time for which a waiter holds back after the outage of a majority.
+func (p *Plan) MinGrace() time.Duration {
+	reconnect := min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second)
+	return p.onFastestClient(reconnect) + p.Margin()
+}
+
 // onFastestClient returns how long d lasts, in true time, on the fastest client's clock.
 func (p *Plan) onFastestClient(d time.Duration) time.Duration {
 	fastest := 1.0

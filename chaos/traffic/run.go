@@ -213,6 +213,7 @@ func (r *run) header() history.Header {
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
 		LossWindow: r.Plan.LossWindow(), MinDelay: r.Plan.MinDelay(),
+		Confirms: true, MinGrace: r.Plan.MinGrace(),
 		Lossy: r.Plan.Network.DropRequest+r.Plan.Network.Delayed > 0.25,
 	}
 }
