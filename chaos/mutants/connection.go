@@ -84,7 +84,7 @@ var connectionMutants = []Mutant{
 	},
 	{
 		Name: "new-master-gets-no-extension", Breaks: "the client does not extend its keys on a new master, so they expire while their locks are valid",
-		Edits:  []Edit{{"sender.recordMasterLocked", "go s.masterMoved()", "reached()"}},
+		Edits:  []Edit{{"conn.retireLocked", "go s.reportDisconnect()", "reached()"}},
 		Trials: byTest("TestAnExtensionOnAFormerMasterReachesItsSuccessorWithoutProlongingTheLock"), Killers: []string{killTest},
 	},
 }

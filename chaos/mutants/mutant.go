@@ -101,7 +101,7 @@ func onWire(plans ...string) (trials []Trial) {
 func Catalog() []Mutant {
 	return slices.Concat(
 		quorumMutants, tokenMutants, validityMutants, optionsMutants, retryForMutants, contentionMutants,
-		retryMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
+		retryMutants, graceMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
 		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
 		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
 		transferMutants, lockSetMutants, jobMutants, clusterMutants, failoverMutants, harnessMutants,
