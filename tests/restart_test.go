@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -84,6 +85,38 @@ func startStandby(t *testing.T, client *redlock.Client, call ...redlock.CallOpti
 	standby := inBackground(func() (*redlock.Lock, error) { return client.Acquire(t.Context(), lockName, jobTTL, call...) })
 	time.Sleep(100 * ms)
 	return standby
+}
+
+// When a fleet starts together, a loser may have the node on which the others then queue. That node grants
+// the key to one standby after another, and they must still leave room for the repair.
+func TestManyStandbysDoNotKeepAHolderFromRepairing(t *testing.T) {
+	for _, standbys := range []int{1, 5, 30} {
+		for refusing := range 3 {
+			t.Run(fmt.Sprintf("%d standbys, node %d refuses", standbys, refusing), func(t *testing.T) {
+				withNetwork(t, 3, 2*ms, func(t *testing.T, n *network) {
+					loser, err := redlock.New(n.options()[refusing:refusing+1], nil)
+					require.NoError(t, err)
+					mustAcquire(t, loser, 200*ms)
+					require.NoError(t, loser.Close())
+
+					lock := mustAcquire(t, n.client(t, nil), jobTTL)
+					var waiting sync.WaitGroup
+					for range standbys {
+						client := n.client(t, nil)
+						waiting.Go(func() {
+							assert.NoError(t, client.Do(t.Context(), lockName, jobTTL, func(context.Context, *redlock.Lock) error { return nil }))
+						})
+					}
+					defer waiting.Wait()
+
+					time.Sleep(2 * time.Second)
+					restartInTurn(2*time.Second, n.servers[(refusing+1)%3], n.servers[(refusing+2)%3], n.servers[refusing])
+					assert.NoError(t, lock.Err())
+					assert.NoError(t, lock.Release(t.Context()))
+				})
+			})
+		}
+	}
 }
 
 func TestALockSurvivesARollingRestart(t *testing.T) {

@@ -178,9 +178,14 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime"), Killers: []string{killTest},
 	},
 	{
-		Name: "turn-not-waited-for", Breaks: "a waiter's backoff does not grow if its queue node keeps granting a lock that another client holds",
+		Name: "turn-not-waited-for", Breaks: "a waiter's backoff does not grow if its queue node keeps granting a lock that it cannot get",
 		Edits:  []Edit{{"planner.requeue", "p.overtaken++", "reached()"}},
-		Trials: byTest("TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterBacksOffOnlyIfTheSameKeysSplitTheVote"), Killers: []string{killTest},
+	},
+	{
+		Name: "waiters-block-repair", Breaks: "waiters keep taking a queue node that lacks the holder's key, so the holder cannot repair it",
+		Edits:  []Edit{{"Loop.advance", "l.isRepairDue()", "l.isRepairDue() && hit(false)"}},
+		Trials: byTest("TestManyStandbysDoNotKeepAHolderFromRepairing"), Killers: []string{killTest},
 	},
 	{
 		Name: "split-not-waited-for", Breaks: "a waiter's backoff does not grow if leftover keys keep splitting the vote",
