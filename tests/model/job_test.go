@@ -4,12 +4,13 @@ package model
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 )
 
 // modelJobLength outlasts the job's TTL, so that the job depends on keep-alive.
-const modelJobLength = modelLongestTTL * 3 / 2
+func modelJobLength(ttl time.Duration) time.Duration { return ttl * 3 / 2 }
 
 // A modelJob is a scheduled job that all callers start at the same time. It covers early repairs,
 // which modelCaller.run rarely needs, because its holds or its TTLs are too short.
@@ -22,13 +23,13 @@ type modelJob struct {
 func (j *modelJob) start(c *modelCaller) {
 	r := c.rand
 	call := &modelCall{
-		caller: c.name, process: c.process.Load(), name: c.model.scenario.names[0], ttl: modelLongestTTL,
+		caller: c.name, process: c.process.Load(), name: c.model.scenario.names[0], ttl: slices.Max(c.model.scenario.ttls()),
 		do: true, timeout: time.Minute, skipHeld: r.chance(0.5),
 	}
 	time.Sleep(r.between(0, modelLatency/4))
 	c.acquire(call, func(ctx context.Context) {
 		if !j.started.Swap(true) {
-			c.wait(ctx, call.hold, modelJobLength)
+			c.wait(ctx, call.hold, modelJobLength(call.ttl))
 		}
 	})
 }
@@ -43,7 +44,7 @@ func (j *modelJob) injectFault() {
 	for _, i := range failing {
 		w.failNode(i, r)
 	}
-	time.Sleep(modelJobLength)
+	time.Sleep(modelJobLength(modelLongestTTL))
 	for _, i := range failing {
 		w.recoverNode(i)
 	}

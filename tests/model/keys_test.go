@@ -119,7 +119,7 @@ func (m *lockModel) mayRemain(i int, value string) bool {
 	case !m.deleted[token] && m.healthyNodesLocked(max(m.log.now()-modelSettle, 0)) < m.scenario.quorum():
 		return true // a client waits for a quorum of connections before it releases, or uses a grant
 	case h == nil:
-		return m.mayBeUnnoticedGrantLocked(i, token) || m.mayBeDelayedLocked(token)
+		return m.mayBeUnnoticedGrantLocked(i, token) || m.mayBeDelayedLocked(token) || m.mayBeInGraceLocked(token)
 	case strings.HasSuffix(value, node.MarkSuffix):
 		return m.log.now() < h.since+h.call.minHold
 	default:

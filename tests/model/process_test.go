@@ -38,7 +38,10 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	p.wall = p.rand.between(time.Hour, 2*time.Hour)
 	var guard time.Duration
 	if s.guards {
-		guard, p.wall = modelGuard, 0 // restarts erase the counters, so fencing relies on the clocks
+		guard = modelGuard
+	}
+	if s.guards || s.empty { // restarts erase the counters, so fencing relies on the clocks
+		p.wall = 0
 	}
 	links := make([]node.Node, s.nodes)
 	for i, n := range w.nodes {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// This file tracks the early repairs of "Extending" in docs/algorithm.md. A node that lacks the key
+// This file tracks the rule Confirm of docs/algorithm.md for nodes that refuse an attempt. Such a node
 // excuses the loss of a lock only if its holder had no chance to repair that node.
 
 // modelFirstRepair is the documented age at which a holder first repairs a node that has refused it.

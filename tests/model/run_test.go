@@ -43,6 +43,9 @@ var modelGuardedFeatures = []string{
 // modelSimultaneousFeatures is like modelFeatures, for the simultaneous starts.
 var modelSimultaneousFeatures = []string{"refused holder", "repair", "node fault", "skip", "queue grant", "fencing token"}
 
+// modelEmptyRestartFeatures is like modelFeatures, for the restarts without data.
+var modelEmptyRestartFeatures = []string{"repair after a restart", "loss after a restart", "grace"}
+
 const modelFeatureFloor = 5
 
 // TestModel runs random combinations of the public API's features in simulated time, and
@@ -57,6 +60,12 @@ func TestModelWithBothGuards(t *testing.T) { runModel(t, newGuardedScenario, mod
 // the nodes fails during the winner's job.
 func TestModelWithSimultaneousStarts(t *testing.T) {
 	runModel(t, newSimultaneousScenario, modelSimultaneousFeatures)
+}
+
+// TestModelWithEmptyRestarts is like TestModelWithSimultaneousStarts, but all nodes restart without their
+// data during the job, one after another or at once.
+func TestModelWithEmptyRestarts(t *testing.T) {
+	runModel(t, newEmptyRestartScenario, modelEmptyRestartFeatures)
 }
 
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {

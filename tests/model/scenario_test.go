@@ -55,6 +55,7 @@ type modelScenario struct {
 	erasures bool // nodes lose the keys of held locks
 	guards   bool // clients use both guards; nodes restart, and one is flushed per guard window
 	together bool // all callers start one job at once, and the only node fault hits a minority during that job
+	empty    bool // with together: instead of that fault, all nodes restart without their data
 }
 
 func newModelScenario(seed uint64) modelScenario {
@@ -92,8 +93,21 @@ func newSimultaneousScenario(seed uint64) modelScenario {
 	return s
 }
 
+// newEmptyRestartScenario returns a scenario in which all nodes restart without their data during a job.
+// It has no pauses and no stale keys: a paused holder cannot confirm its lock, and a repair never
+// overwrites a key.
+func newEmptyRestartScenario(seed uint64) modelScenario {
+	s := newSimultaneousScenario(seed)
+	s.nodes = newModelScenario(seed).nodes
+	s.empty, s.pauses, s.stale = true, false, false
+	return s
+}
+
 // ttls returns the TTLs of acquisitions. Callers extend a lock by up to twice its TTL.
 func (s modelScenario) ttls() []time.Duration {
+	if s.empty {
+		return []time.Duration{modelRestartTTL}
+	}
 	return slices.DeleteFunc(slices.Clone(modelTTLs), func(ttl time.Duration) bool { return s.guards && 2*ttl > modelGuard })
 }
 

@@ -43,6 +43,10 @@ type lockModel struct {
 	unreachableUntil []time.Duration                // by node: until when it fails to execute requests; guarded by mu
 	contactedAt      map[modelContact]time.Duration // when the first request after a recovery arrived; guarded by mu
 
+	downSince  []time.Duration // by node: when it last went down; guarded by mu
+	downUntil  []time.Duration // by node: until when a client may fail to connect, or 0; guarded by mu
+	graceUntil time.Duration   // until when a waiter may hold back; guarded by mu
+
 	delayed   map[*modelCall]bool              // the running calls that Trace.Delayed has reported; guarded by mu
 	delayedAt map[modelContender]time.Duration // when a delayed call last ended or confirmed its votes; guarded by mu
 }
@@ -89,7 +93,8 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		processes: map[string]*modelProcess{}, deleted: map[string]bool{}, polledAt: map[string]time.Duration{},
 		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
 		contactedAt: map[modelContact]time.Duration{},
-		delayed:     map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
+		downSince:   make([]time.Duration, len(nodes)), downUntil: make([]time.Duration, len(nodes)),
+		delayed: map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
 	}
 }
 

@@ -78,6 +78,9 @@ func (w *modelWorld) runActors() {
 	if w.scenario.together {
 		job := &modelJob{world: w}
 		run, inject = job.start, job.injectFault
+		if w.scenario.empty {
+			inject = job.restartEmpty
+		}
 	}
 	for i := range w.processes {
 		for j := range w.scenario.callers {
@@ -142,9 +145,13 @@ func (w *modelWorld) injectFaults() {
 }
 
 // failNode starts a random fault of node i.
-func (w *modelWorld) failNode(i int, r modelRand) {
-	fault := newModelFault(w.nodes[i], r)
+func (w *modelWorld) failNode(i int, r modelRand) { w.startFault(i, newModelFault(w.nodes[i], r)) }
+
+func (w *modelWorld) startFault(i int, fault modelFault) {
 	w.model.setFailing(i, fault.executes)
+	if fault.description == modelDown {
+		w.model.setDown(i)
+	}
 	w.log.printf("%v: %s", w.nodes[i], fault.description)
 	w.log.count("node fault")
 	fault.start() // comes last, because a client may pause in the callback of a failed request
@@ -172,12 +179,15 @@ type modelFault struct {
 	start       func()
 }
 
+// modelDown describes the fault in which a node refuses connections.
+const modelDown = "down"
+
 // newModelFault returns a random fault for n.
 func newModelFault(n *redlocktest.Node, r modelRand) modelFault {
 	const all = 1 << 20
 	switch r.IntN(6) {
 	case 0:
-		return modelFault{description: "down", start: n.Down}
+		return modelFault{description: modelDown, start: n.Down}
 	case 1:
 		return modelFault{description: "hangs", start: n.Hang}
 	case 2:

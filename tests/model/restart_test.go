@@ -1,0 +1,151 @@
+//go:build go1.25
+
+package model
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// This file has the rules Confirm and Grace of docs/algorithm.md.
+
+const (
+	// modelRestartTTL is so long that a restarted node cannot count on the next renewal.
+	modelRestartTTL = 10 * time.Second
+
+	// The documented limits: outages this close together count as one, and a client may wait this long
+	// before it dials a node whose connection has ended again.
+	modelRepairTime       = 250 * time.Millisecond
+	modelReconnectSpacing = 500 * time.Millisecond
+)
+
+// modelGrace returns how long a waiter holds back after the outage of a majority.
+func modelGrace(ttl time.Duration) time.Duration { return min(ttl/10, time.Second) + modelStopMargin }
+
+// restartEmpty restarts the nodes without their data during the job: one after another, or all at once.
+func (j *modelJob) restartEmpty() {
+	w := j.world
+	s, r := w.scenario, newModelRand(w.scenario.seed, "faults")
+	time.Sleep(r.between(modelFirstRepair, time.Second) + modelSettle)
+	holder := w.model.latestHold(s.names[0])
+	for i := range w.nodes {
+		w.model.awaitRepair(holder, i, 0)
+	}
+
+	if s.nodes > 1 && r.chance(0.5) {
+		for _, i := range r.Perm(s.nodes) {
+			w.stopAndForget(r.between(0, 300*time.Millisecond), i)
+			back := w.log.now()
+			time.Sleep(modelRepairTime + modelSettle)
+			w.model.awaitRepair(holder, i, back)
+			w.log.count("repair after a restart")
+		}
+		return
+	}
+
+	w.stopAndForget(r.between(modelSettle, time.Second), r.Perm(s.nodes)...)
+	back := w.log.now()
+	time.Sleep(modelRepairTime)
+	w.model.checkStopped(holder)
+	time.Sleep(modelGrace(modelRestartTTL))
+	w.model.checkGrace(holder, back)
+}
+
+// stopAndForget keeps the nodes down for d, and starts them without their data.
+func (w *modelWorld) stopAndForget(d time.Duration, nodes ...int) {
+	for _, i := range nodes {
+		w.startFault(i, modelFault{description: modelDown, start: w.nodes[i].Down})
+		w.model.lose(i, "empty restart", (*redlocktest.Node).Forget)
+	}
+	time.Sleep(d)
+	for _, i := range nodes {
+		w.recoverNode(i)
+	}
+}
+
+func (m *lockModel) latestHold(name string) *modelHold {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.latest[name]
+}
+
+// awaitRepair checks that h is held and has its key on node i, which has been up since back.
+//
+// A repair never overwrites a key, and a waiter's attempt can be in its way. awaitRepair then waits for the
+// next repair, which is due when the time since back has doubled.
+func (m *lockModel) awaitRepair(h *modelHold, i int, back time.Duration) {
+	for since := back; ; {
+		value, _, _ := m.nodes[i].Get(h.call.name)
+		err := m.observe(h)
+		if err == nil && value == h.value {
+			return
+		}
+		if err != nil || !m.hasRefusedRepair(i, h, since) {
+			m.log.failf("confirm", "%v has error %v, and %v has had no repair since %v", h, err, m.nodes[i], since)
+			return
+		}
+
+		since = m.log.now()
+		time.Sleep(since - back + modelSettle)
+	}
+}
+
+// hasRefusedRepair reports whether node i had another key when h asked it to extend or repair its own, at since or later.
+func (m *lockModel) hasRefusedRepair(i int, h *modelHold, since time.Duration) bool {
+	return slices.ContainsFunc(m.nodes[i].Commands(), func(r redlocktest.Record) bool {
+		isRepair := r.Value == h.value && (r.Op == node.OpExtend || r.Op == node.OpHeal)
+		return isRepair && r.Answer.Vote == node.VoteForeign && r.Arrived.Sub(m.log.start) >= since
+	})
+}
+
+// checkStopped checks that h has ended, because all nodes have come back without its key.
+func (m *lockModel) checkStopped(h *modelHold) {
+	m.log.count("loss after a restart")
+	if m.observe(h) == nil {
+		m.log.failf("confirm", "%v is held, although all nodes have lost its key", h)
+	}
+}
+
+// checkGrace checks that no waiter for h got the lock during the grace that began at back.
+func (m *lockModel) checkGrace(h *modelHold, back time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, next := range m.holds {
+		if next == h {
+			continue
+		}
+		m.log.count("grace")
+		if next.since < back+modelGrace(next.call.ttl) {
+			m.log.failf("grace", "%v was granted at %v, but the nodes came back at %v", next, next.since, back)
+		}
+	}
+}
+
+// noteRecoveryLocked records that node i, which was down, is up again. If a majority was down with it or
+// shortly before it, a waiter's grace begins as soon as its client has reconnected.
+func (m *lockModel) noteRecoveryLocked(i int) {
+	reconnected := m.log.now() + modelReconnectSpacing
+	m.downUntil[i] = reconnected
+
+	down := slices.DeleteFunc(slices.Clone(m.downUntil), func(until time.Duration) bool {
+		return until == 0 || until < m.downSince[i]-modelRepairTime
+	})
+	if len(m.nodes)-len(down) < m.scenario.quorum() {
+		m.graceUntil = reconnected + modelGrace(slices.Max(m.scenario.ttls()))
+	}
+}
+
+// mayBeInGraceLocked reports whether the attempt of token may be holding back, with its keys in place. Only
+// an attempt that has won a quorum does that.
+func (m *lockModel) mayBeInGraceLocked(token string) bool {
+	copies := 0
+	for c := range m.storedAt {
+		if modelToken(c.value) == token {
+			copies++
+		}
+	}
+	return m.log.now() < m.graceUntil && !m.deleted[token] && copies >= m.scenario.quorum()
+}
