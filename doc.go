@@ -9,8 +9,8 @@
 //		})
 //
 // A lock is held while a quorum of the nodes, N/2+1 of N, stores its key. With three or more
-// nodes, locking continues while one node is down. A node that loses its data can admit a second
-// holder; see Guarantees below.
+// nodes, locking continues while one node is down, and a lock survives a rolling restart even
+// without persistence. Other losses of data can admit a second holder; see Guarantees below.
 //
 // A lock prevents overlap, not repetition. A server whose timer fires after the job has
 // finished runs it again. To run a scheduled job once per period, use
@@ -65,7 +65,8 @@
 //
 // If an assumption fails, two holders are possible, as with any lease. Where correctness is
 // at stake, the store must also reject stale writers. [Options].LossGuard relaxes A1 and A2
-// for a single node.
+// for a single node. Without a guard, a holder that can reach the nodes still survives their
+// restarts, one at a time; docs/guarantees.md has the limits.
 //
 // # Fencing
 //

@@ -29,7 +29,8 @@
 //   - Its calls that do not queue wait until 10 ms after that release.
 //
 // A waiter that loses the attempt after its grant returns to the front of the queue. Its delay
-// before that grows only while the same keys are in its way.
+// before that grows only while the same keys are in its way. If a holder stays, the waiter returns
+// only after that holder has repaired the queue node.
 // A waiter that gives up before its attempt leaves its place to the next caller of its client.
 //
 // # Delays in the queue
