@@ -27,6 +27,9 @@ const initialUptime = 3 * redlock.MaxTTL
 // [Node.Down], [Node.Forget] and [Node.Up], but it also resets the node's uptime, so that clients
 // with Options.RestartGuard do not count its votes for a while. A Node that was never
 // restarted votes immediately.
+//
+// No dial fails during a Restart, so waiters get no grace. To simulate an outage, call Down and let
+// some time pass first.
 func (n *Node) Restart() {
 	n.Down()
 	n.Forget()

@@ -167,9 +167,11 @@ func TestAHolderExtendsAndReleasesRightAfterItsConnectionsEnd(t *testing.T) {
 	}
 
 	for range 50 {
-		lock := acquire(t, client, rand.Text(), time.Minute)
+		name := rand.Text()
+		lock := acquire(t, client, name, time.Minute)
 		disconnectAll()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
+		assert.True(t, slices.ContainsFunc(masters, func(m master) bool { return pttl(m, name) > time.Minute }))
 		disconnectAll()
 		require.NoError(t, lock.Release(t.Context()))
 	}
