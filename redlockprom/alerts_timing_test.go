@@ -124,6 +124,22 @@ var nodeScenarios = []scenario{
 		},
 	},
 	{
+		name: "a holder confirms its lock after each restart of a node that keeps its data", nodes: 3,
+		begin: func(h host) {
+			h.every(minute, func() { h.stopFor(h.nodes[0], second) })
+			h.hold(20 * minute)
+		},
+	},
+	{
+		name: "each job repairs a node that has refused it", nodes: 3,
+		begin: func(h host) {
+			h.every(minute, func() {
+				h.nodes[0].Set("ledger", "loser", 300*time.Millisecond)
+				h.hold(5 * second)
+			})
+		},
+	},
+	{
 		name: "a foreign key delays a job every five minutes", nodes: 3, options: redlock.Options{LossGuard: 30 * second},
 		begin: func(h host) {
 			h.nodes[0].Set("ledger", "foreign", hour)
