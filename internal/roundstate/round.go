@@ -11,6 +11,8 @@ import (
 type Plan struct {
 	Op   node.Op
 	Goal Goal
+	// Yields means that the round's requests never replace another round's waiting request.
+	Yields bool
 
 	// Need is the number of yes votes that win the round, usually the size of a quorum.
 	// Invariant: 1 <= Need <= the number of nodes.

@@ -119,3 +119,15 @@ func TestTheMostUrgentAndThenTheNewestRequestWaitsForABusyNode(t *testing.T) {
 		assert.Same(t, want, actions[0].Round, "%v, then %v", test.older, test.newer)
 	}
 }
+
+func TestARoundThatYieldsDoesNotReplaceAWaitingRequest(t *testing.T) {
+	token := NewToken(1)
+	extension := Plan{Op: node.OpExtend, Goal: Check, Need: 1, Nodes: 1}
+	current, waiting, yielding := &Round{Plan: extension}, &Round{Plan: extension}, &Round{Plan: extension}
+	yielding.Yields = true
+	current.Start(nil, &token)
+	waiting.Start(nil, &token)
+
+	assert.Equal(t, []Action{yielding.action(Withdraw, 0)}, yielding.Start(nil, &token))
+	assert.Same(t, waiting, token.slots[0].next)
+}
