@@ -165,7 +165,9 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 		t.Run(name, func(t *testing.T) {
 			s, err := harness.Load(name)
 			require.NoError(t, err)
-			s.Hold = plan.Span{Min: 400 * ms, Max: 600 * ms} // fewer commands, to save CPU
+			if s.Hold.Max < 600*ms {
+				s.Hold = plan.Span{Min: 400 * ms, Max: 600 * ms} // fewer commands, to save CPU
+			}
 			r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
 			assert.Equal(t, cmp.Or(reasons[strings.TrimSuffix(name, "-spaced")], "no violation"), r.Reason)
 			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
