@@ -176,11 +176,14 @@ func (r *run) stop(then func(incarnation)) {
 	r.crashed = nil
 	r.mu.Unlock()
 	var all sync.WaitGroup
-	for _, c := range living {
-		all.Go(func() { c.Rest(); then(c) })
-	}
-	for _, c := range crashed {
+	for _, c := range slices.Concat(living, crashed) {
 		all.Go(c.Rest)
+	}
+	all.Wait()
+
+	// The checks expect a client to clean up for as long as any worker is running.
+	for _, c := range living {
+		all.Go(func() { then(c) })
 	}
 	all.Wait()
 }
