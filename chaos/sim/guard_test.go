@@ -17,7 +17,8 @@ import (
 var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestGuardedPlansOverlapWithoutTheGuard runs for each random plan and cluster size")
 
 // The faults of these plans must break a lock that has no protection. A holder that is told of a restart
-// often repairs or ends its lock before a rival wins, so the test turns those reports off too.
+// often repairs or ends its lock before a rival wins, and a waiter holds back after an outage. The test
+// therefore also turns those reports off, and uses Try calls, which have no grace.
 func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 	if testbed.Race {
 		t.Skip("a long simulation, which .ci/run runs without the race detector")
@@ -41,6 +42,7 @@ func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 			for seed := uint64(1); seed <= uint64(test.seeds); seed++ {
 				p := maker.Make(seed, nodes)
 				p.RestartGuard, p.LossGuard = 0, 0
+				p.Traffic.Try = 1
 				var h *history.History
 				t.Run(fmt.Sprintf("%s/nodes=%d/seed=%d", p.Name, nodes, seed), func(t *testing.T) { h = sim.RunWithoutDisconnects(t, &p, seed) })
 				found := check.Overlaps(h).Count
