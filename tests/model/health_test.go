@@ -24,6 +24,7 @@ func (m *lockModel) setDown(i int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.downSince[i], m.downUntil[i] = m.log.now(), time.Hour
+	m.noteOutageLocked(i)
 }
 
 // setRecovered records that the fault of node i has ended.
@@ -33,7 +34,8 @@ func (m *lockModel) setRecovered(i int) {
 	m.failedUntil[i] = m.log.now()
 	m.unreachableUntil[i] = min(m.unreachableUntil[i], m.log.now())
 	if m.downUntil[i] == time.Hour {
-		m.noteRecoveryLocked(i)
+		m.downUntil[i] = m.log.now() + modelReconnectSpacing
+		m.noteOutageLocked(i)
 	}
 }
 

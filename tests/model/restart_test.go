@@ -124,17 +124,14 @@ func (m *lockModel) checkGrace(h *modelHold, back time.Duration) {
 	}
 }
 
-// noteRecoveryLocked records that node i, which was down, is up again. If a majority was down with it or
-// shortly before it, a waiter's grace begins as soon as its client has reconnected.
-func (m *lockModel) noteRecoveryLocked(i int) {
-	reconnected := m.log.now() + modelReconnectSpacing
-	m.downUntil[i] = reconnected
-
+// noteOutageLocked runs when node i goes down or comes back. If a majority has been down with it or shortly
+// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes.
+func (m *lockModel) noteOutageLocked(i int) {
 	down := slices.DeleteFunc(slices.Clone(m.downUntil), func(until time.Duration) bool {
 		return until == 0 || until < m.downSince[i]-modelRepairTime
 	})
 	if len(m.nodes)-len(down) < m.scenario.quorum() {
-		m.graceUntil = reconnected + modelGrace(slices.Max(m.scenario.ttls()))
+		m.graceUntil = m.log.now() + modelReconnectSpacing + modelGrace(slices.Max(m.scenario.ttls()))
 	}
 }
 
