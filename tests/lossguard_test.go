@@ -41,7 +41,9 @@ func TestOnlyTheLossGuardSurvivesAFlushOfTheSharedNode(t *testing.T) {
 			for _, n := range missed {
 				n.Down()
 			}
-			holder := mustAcquire(t, c.contender("holder"), guard)
+			client := c.contender("holder")
+			holder := mustAcquire(t, client, guard)
+			validUntil := time.Now().Add(holder.Remaining())
 			for _, n := range missed {
 				n.Up()
 			}
@@ -51,8 +53,9 @@ func TestOnlyTheLossGuardSurvivesAFlushOfTheSharedNode(t *testing.T) {
 			require.NoError(t, holder.Err(), "both clients hold the lock")
 			require.NoError(t, unguarded.Release(t.Context()))
 
+			require.NoError(t, client.Close()) // like a paused holder, it does not confirm its lock and notice the loss
 			lock := c.held(guard)
-			assert.Zero(t, holder.Remaining())
+			assert.True(t, time.Now().After(validUntil), "the first lock is still valid")
 			assert.Greater(t, lock.Remaining(), guard*8/10)
 			c.coversValidity(lock)
 		})
