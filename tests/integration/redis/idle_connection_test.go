@@ -327,9 +327,11 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w connKind) {
 	}
 	ended := func(look func(m master)) {
 		for i, p := range proxies {
+			existing := p.Connections().Accepted // a holder replaces them at once
 			eventually(t, bound, "the end of the idle connections", func() bool {
 				look(masters[i])
-				return p.Connections().Open == 0
+				now := p.Connections()
+				return now.Accepted-now.Open >= existing
 			})
 		}
 		time.Sleep(50 * time.Millisecond) // let the client's readers see the EOF
