@@ -18,7 +18,7 @@ func (s *Set) Route(key string) string {
 	var masters []string
 	for _, m := range s.Members {
 		if m.shards != nil && key != "" {
-			masters = append(masters, m.shards.node.ShardOf(key))
+			masters = append(masters, m.ShardOf(key))
 		}
 	}
 	return strings.Join(masters, ",")
