@@ -2,7 +2,7 @@
 // failed. Between attempts a caller waits behind other callers of its client, waits in a
 // node's queue, or backs off. A [Follower] polls at a waiter's pace, but makes no attempts.
 // A [Budget] decides whether any kind of call tries again in an outage, and a [Redialer]
-// when a failed node is asked again for a holder.
+// finds out for holders and waiters when a failed node answers again.
 //
 // While the nodes keep their keys, nothing here affects safety. Waiting only decides who tries; a
 // quorum decides who holds.
@@ -29,8 +29,8 @@
 //   - Its calls that do not queue wait until 10 ms after that release.
 //
 // A waiter that loses the attempt after its grant returns to the front of the queue. Its delay
-// before that grows only while the same keys are in its way. If a holder stays, the waiter returns
-// only after that holder has repaired the queue node.
+// before that grows only while the same keys are in its way. If the same holder remains for
+// NodeTimeout, the waiter rejoins only after that holder has repaired the queue node or is gone.
 // A waiter that gives up before its attempt leaves its place to the next caller of its client.
 //
 // # Delays in the queue
