@@ -47,7 +47,7 @@ var storedData = []struct {
 	{name: "locks of periods", format: 3, test: testStoredPeriodLocks},
 	{name: "tickets", format: 3, test: testStoredTickets},
 	{name: "unlock markers", format: 3, test: testStoredUnlockMarkers},
-	{name: "attempts", format: 4, test: testStoredAttempts, onRedisCluster: true},
+	{name: "attempts", format: 4, test: testAttempts, onRedisCluster: true},
 	{name: "attempt limits", format: 4, test: testStoredAttemptLimits},
 	{name: "skips", format: 4, test: testSkips},
 }
@@ -207,16 +207,6 @@ func testStoredUnlockMarkers(t *testing.T, c *cluster, old, current version) {
 	require.NoError(t, holder.Kill())
 
 	requireUnlockMarker(t, c, current, value)
-}
-
-// The status command gets no schedule flags, so it must read the schedule from the attempt.
-func testStoredAttempts(t *testing.T, c *cluster, old, current version) {
-	daily, id := today()
-	c.runCLI(old, 1, "once", with(daily, "-wait 1m job false")...)
-	assert.Equal(t, period{ID: id, State: "failed", Owner: old.name, Attempts: 1}, c.status(current, 1))
-
-	c.runCLI(current, 0, "once", with(daily, "-wait 1m job true")...)
-	assert.Equal(t, period{ID: id, State: "done", Owner: current.name, Attempts: 2}, c.status(current, 0, "job"))
 }
 
 func testStoredAttemptLimits(t *testing.T, c *cluster, old, current version) {
