@@ -174,6 +174,22 @@ func TestCallersThatSawNoHolderLockAsSoonAsTheNodesStart(t *testing.T) {
 	})
 }
 
+func TestACallerThatQueuesDuringAnOutageHasNoGrace(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		// After a handoff, the client's next call starts in the queue.
+		lock, err := c.client.Acquire(t.Context(), lockName, jobTTL)
+		require.NoError(t, err)
+		standby := startStandby(t, c.contender("other"))
+		require.NoError(t, lock.Release(t.Context()))
+		require.NoError(t, (<-standby).lock.Release(t.Context()))
+		time.Sleep(100 * ms)
+
+		c.each((*redlocktest.Node).Down)
+		time.AfterFunc(300*ms, func() { c.each((*redlocktest.Node).Up) })
+		assert.NoError(t, c.client.Do(t.Context(), lockName, jobTTL, nothing, redlock.WaitAtMost(defaultGrace)))
+	})
+}
+
 func TestAProxyThatClosesHealthyConnectionsDelaysNoHandoff(t *testing.T) {
 	for _, count := range []int{1, 3} {
 		withNetwork(t, count, 2*ms, func(t *testing.T, n *network) {

@@ -2,6 +2,7 @@ package lockkey
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -31,6 +32,7 @@ type Poll struct {
 	round
 	key     *Key
 	request QueueRequest
+	parked  atomic.Bool // see HasParked
 }
 
 // Enqueue starts to wait in one node's queue. To leave the queue, call Discard.
@@ -51,11 +53,15 @@ func (k *Key) Enqueue(q QueueRequest) *Poll {
 
 // Parked receives the reply that makes the poll wait; see node.Request.ParkWith.
 func (p *Poll) Parked(a node.Answer) {
+	p.parked.Store(true)
 	if p.request.Parked != nil {
 		a = p.nodes().Members[p.request.Node].Identify(node.OpQueue, a)
 		p.request.Parked(p.reply(p.request.Node, ballot{Answer: a}), p.start)
 	}
 }
+
+// HasParked reports whether the node has made the poll wait, because another value had the key.
+func (p *Poll) HasParked() bool { return p.parked.Load() }
 
 // Sent returns when the poll was sent.
 func (p *Poll) Sent() time.Duration { return p.start }
