@@ -100,10 +100,12 @@ func TestSoakEveryRequestGetsOneCorrectAnswerDespiteFaults(t *testing.T) {
 
 func testOneTrueAnswer(t *testing.T, l layer) {
 	const senders, timeout = 16, 200 * time.Millisecond
+	const minWithdrawn, maxFaults = 21, 500
 	m := startServers(t, 1, process.Config{AppendOnly: true})[0]
 	server := redisNode(t, m.Options())
 	var mu sync.Mutex
 	var all []*sentRequest // guarded by mu
+	var withdrawn atomic.Int64
 	over := make(chan struct{})
 	var sending sync.WaitGroup
 	for range senders {
@@ -123,6 +125,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 					time.AfterFunc(rand.N(2*time.Millisecond), func() {
 						if a.Withdraw(node.ErrWithdrawn) {
 							a.withdrawn.Store(true)
+							withdrawn.Add(1)
 						}
 					})
 				}
@@ -132,7 +135,8 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 			}
 		})
 	}
-	for fault := range l.workload(30) {
+	// Only some faults make requests wait for long enough to be withdrawn.
+	for fault := 0; fault < l.workload(30) || withdrawn.Load() < minWithdrawn && fault < maxFaults; fault++ {
 		switch rand.N(3) {
 		case 0:
 			m.Down()
@@ -171,14 +175,12 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 	require.ErrorIs(t, after.answer.Err, redlock.ErrClosed)
 
 	votes := map[node.Vote]int{}
-	withdrawn := 0
 	var slowest time.Duration
 	all = append(all, rest...)
 	for _, a := range all {
 		answer := a.wait(t)
 		votes[answer.Vote]++
 		if a.withdrawn.Load() {
-			withdrawn++
 			require.Equal(t, node.VoteNotSent, answer.Vote)
 		}
 		slowest = max(slowest, a.took)
@@ -202,8 +204,8 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 		}
 		require.Equal(t, int32(1), a.answers.Load(), "answers to %s", a.Key)
 	}
-	t.Logf("%d requests, %d withdrawn, votes %v", len(all), withdrawn, votes)
-	require.Greater(t, withdrawn, 20, "too few withdrawn")
+	t.Logf("%d requests, %d withdrawn, votes %v", len(all), withdrawn.Load(), votes)
+	require.GreaterOrEqual(t, withdrawn.Load(), int64(minWithdrawn), "too few withdrawn")
 }
 
 // MONITOR must show each key's requests exactly once and in order, and no withdrawn request.
