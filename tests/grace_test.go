@@ -31,6 +31,20 @@ func requireAcquiredAfter(t *testing.T, grace time.Duration, standby <-chan acqu
 	assert.Greater(t, got.lock.Remaining(), jobTTL-time.Second, "the grace has used up validity")
 }
 
+// handOver passes the lock from one client to another, and returns the second lock. The first client's
+// next call then starts in the queue, without an attempt that would ask all nodes.
+func handOver(t *testing.T, from, to *redlock.Client) *redlock.Lock {
+	t.Helper()
+	lock, err := from.Acquire(t.Context(), lockName, jobTTL)
+	require.NoError(t, err)
+	standby := startStandby(t, to)
+
+	require.NoError(t, lock.Release(t.Context()))
+	got := <-standby
+	require.NoError(t, got.err)
+	return got.lock
+}
+
 func TestAWaiterHoldsBackAfterAMajorityWasDown(t *testing.T) {
 	for name, call := range map[string]redlock.CallOption{
 		"queueing": func(*redlock.Options) {},
@@ -69,6 +83,33 @@ func TestAWaiterNoticesAnyMajorityGoDown(t *testing.T) {
 	}
 }
 
+func TestAWaiterNoticesANodeThatWentDownBeforeItsCall(t *testing.T) {
+	for name, loseKey := range map[string]func(n restartable){
+		"another node restarts":      func(n restartable) { restartEmpty(290*ms, n) },
+		"another node lacks the key": func(n restartable) { n.Forget() },
+	} {
+		for _, pair := range [][2]int{{0, 1}, {0, 2}, {1, 0}, {1, 2}, {2, 0}, {2, 1}} {
+			t.Run(fmt.Sprint(name, pair), func(t *testing.T) {
+				withDeployments(t, 3, func(t *testing.T, d deployment) {
+					client := d.newClient()
+					handOver(t, client, d.newClient())
+					time.Sleep(10 * ms)
+
+					recovered := time.Now().Add(400 * ms)
+					go restartEmpty(400*ms, d.nodes[pair[0]])
+					time.Sleep(10 * ms)
+					standby := startStandby(t, client)
+					loseKey(d.nodes[pair[1]])
+
+					got := <-standby
+					require.NoError(t, got.err)
+					assert.GreaterOrEqual(t, got.at.Sub(recovered), defaultGrace)
+				})
+			})
+		}
+	}
+}
+
 func TestAWaiterHoldsBackIfRestartsLeftNoTimeForARepair(t *testing.T) {
 	withDeployments(t, 3, func(t *testing.T, d deployment) {
 		lock := mustAcquire(t, d.newClient(), jobTTL)
@@ -79,6 +120,57 @@ func TestAWaiterHoldsBackIfRestartsLeftNoTimeForARepair(t *testing.T) {
 		}
 		requireAcquiredAfter(t, defaultGrace, standby)
 		requireLost(t, lock)
+	})
+}
+
+// acquireOnBareQuorum returns a lock that only the first nodes have, until its first repair. The others
+// have refused it for a loser's key, which is gone.
+func acquireOnBareQuorum(t *testing.T, c *fixture) *redlock.Lock {
+	t.Helper()
+	occupy("loser", 10*ms, c.nodes[len(c.nodes)/2+1:]...)
+	return mustAcquire(t, c.contender("holder"), jobTTL)
+}
+
+// forEachVoter runs test for each node of a bare quorum, and for each way to wait.
+func forEachVoter(t *testing.T, test func(t *testing.T, c *fixture, voter *redlocktest.Node)) {
+	for _, polling := range []bool{false, true} {
+		for _, count := range []int{3, 5} {
+			for voter := range count/2 + 1 {
+				t.Run(fmt.Sprintf("polling %t, node %d of %d", polling, voter+1, count), func(t *testing.T) {
+					withFixture(t, count, &redlock.Options{Polling: polling}, func(t *testing.T, c *fixture) {
+						test(t, c, c.nodes[voter])
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestAWaiterHoldsBackIfOneRestartHasDisplacedTheHolder(t *testing.T) {
+	forEachVoter(t, func(t *testing.T, c *fixture, voter *redlocktest.Node) {
+		lock := acquireOnBareQuorum(t, c)
+		standby := startStandby(t, c.client)
+
+		restartEmpty(20*ms, voter)
+		requireAcquiredAfter(t, defaultGrace, standby)
+		requireLost(t, lock)
+	})
+}
+
+func TestOneRestartDelaysNoHandoff(t *testing.T) {
+	forEachVoter(t, func(t *testing.T, c *fixture, voter *redlocktest.Node) {
+		lock := mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client)
+		restartEmpty(20*ms, voter)
+		time.Sleep(100 * ms)
+
+		// One node keeps the holder's key for a moment, which must not look like a displaced holder.
+		c.nodes[len(c.nodes)-1].DeliverLate(1, 30*ms)
+		released := time.Now()
+		require.NoError(t, lock.Release(t.Context()))
+		got := <-standby
+		require.NoError(t, got.err)
+		assert.Less(t, got.at.Sub(released), defaultGrace/2)
 	})
 }
 
@@ -176,12 +268,7 @@ func TestCallersThatSawNoHolderLockAsSoonAsTheNodesStart(t *testing.T) {
 
 func TestACallerThatQueuesDuringAnOutageHasNoGrace(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		// After a handoff, the client's next call starts in the queue.
-		lock, err := c.client.Acquire(t.Context(), lockName, jobTTL)
-		require.NoError(t, err)
-		standby := startStandby(t, c.contender("other"))
-		require.NoError(t, lock.Release(t.Context()))
-		require.NoError(t, (<-standby).lock.Release(t.Context()))
+		require.NoError(t, handOver(t, c.client, c.contender("other")).Release(t.Context()))
 		time.Sleep(100 * ms)
 
 		c.each((*redlocktest.Node).Down)

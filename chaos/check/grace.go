@@ -112,39 +112,69 @@ func (x *index) waitsForHolders(c *history.Call) bool {
 // Such a key is in use although its client holds no lock: the waiter has won a quorum, and keeps it so
 // that no other caller starts while the previous holder stops.
 func (x *index) graceEnds() func(*history.Key) time.Duration {
-	var recoveries []history.Span
-	if x.MinGrace > 0 {
-		recoveries = x.recoveries()
+	if x.MinGrace == 0 {
+		return func(*history.Key) time.Duration { return 0 }
 	}
+	unreachable, keys := x.unreachable(), x.Keys()
+	recoveries := x.recoveries(unreachable)
 
 	return func(k *history.Key) (end time.Duration) {
+		if !x.wonQuorum(k.Token) {
+			return 0
+		}
 		for _, recovery := range recoveries {
-			if k.From < recovery.From || !x.wonQuorum(k.Token) {
-				continue
-			}
-			for i := range x.Calls { // the history does not say which of a client's callers made the attempt
-				c := &x.Calls[i]
-				isOpen := c.Client == k.Client && c.Name == k.Name && c.From <= k.From && k.From <= c.To
-				if isOpen && c.From <= recovery.To && x.waitsForHolders(c) {
-					end = max(end, min(c.To, recovery.To+x.maxGrace(c)))
-				}
+			end = max(end, x.graceEndAfter(recovery, k))
+		}
+
+		// After the outage of a minority, a waiter holds back only for a key that another holder may have left.
+		for _, e := range unreachable {
+			if later := x.graceEndAfter(e.Span, k); later > max(end, k.From) && x.hasRival(keys, k) {
+				end = later
 			}
 		}
 		return end
 	}
 }
 
-// recoveries returns a span for each outage of a majority, from its start until a waiting client must have
-// seen the last of its nodes come back.
-func (x *index) recoveries() []history.Span {
-	var unreachable []history.Episode
+// graceEndAfter returns when the grace for an outage has ended for the waiter that may have set k, or 0.
+func (x *index) graceEndAfter(outage history.Span, k *history.Key) (end time.Duration) {
+	if k.From < outage.From {
+		return 0
+	}
+	for i := range x.Calls { // the history does not say which of a client's callers made the attempt
+		c := &x.Calls[i]
+		isOpen := c.Client == k.Client && c.Name == k.Name && c.From <= k.From && k.From <= c.To
+		if isOpen && c.From <= outage.To && x.waitsForHolders(c) {
+			end = max(end, min(c.To, outage.To+x.maxGrace(c)))
+		}
+	}
+	return end
+}
+
+// hasRival reports whether a node had another token's key for the same lock while the attempt of k looked
+// for one. That takes a round to win and a round to read.
+func (x *index) hasRival(keys []history.Key, k *history.Key) bool {
+	looking := history.Span{From: k.From + 1, To: k.From + 2*x.Timeout}
+	return slices.ContainsFunc(keys, func(other history.Key) bool {
+		return other.Name == k.Name && other.Token != k.Token && other.Meets(looking)
+	})
+}
+
+// unreachable returns the faults that can keep a client from connecting. Each lasts until a waiting client
+// must have seen its node come back.
+func (x *index) unreachable() (faults []history.Episode) {
 	for _, e := range x.Faults {
 		if e.Node != 0 && x.stopsDials(e.Fault) {
 			e.To += x.withDrift(reconnectSpacing) + x.Timeout // until the client's next dial has succeeded
-			unreachable = append(unreachable, e)
+			faults = append(faults, e)
 		}
 	}
+	return faults
+}
 
+// recoveries returns a span for each outage of a majority, from its start until the last of its nodes is no
+// longer unreachable.
+func (x *index) recoveries(unreachable []history.Episode) []history.Span {
 	// A node that is back counts toward a majority until a holder has had time to repair it.
 	unrepaired := slices.Clone(unreachable)
 	for i := range unrepaired {

@@ -47,6 +47,10 @@ func TestAWaiterHoldsBackAfterTheOutageOfAMajority(t *testing.T) {
 
 func TestAWaiterMayKeepItsKeysOnlyForItsGrace(t *testing.T) {
 	outage := func() *story { return heldUntilOutage().kills(1000, 2000, 1, 2, 3) }
+	minority := func() *story { return heldUntilOutage().kills(1000, 2000, 1, 2) }
+	leftOver := func(s *story, until int) *story {
+		return s.keeps(5, 5, 1, "a", 10_000).deletes(until, 5, "a", "a")
+	}
 	// In an attempt, client 2 sets its key on the first nodes at 2 s, and gets no lock.
 	type attempt struct{ nodes, returned, deleted int }
 	ending := func(s *story, a attempt) *story {
@@ -67,7 +71,10 @@ func TestAWaiterMayKeepItsKeysOnlyForItsGrace(t *testing.T) {
 		{story: "without a quorum", wrong: 2, s: ending(outage().asks(100, 2), attempt{nodes: 2, returned: 3900, deleted: 3910})},
 		{story: "TryAcquire", wrong: 3, s: ending(outage().tries(100, 2), inGrace)},
 		{story: "SkipHeld", wrong: 3, s: ending(outage().asks(100, 2).skippingHeld(), inGrace)},
-		{story: "a minority was down", wrong: 3, s: ending(heldUntilOutage().kills(1000, 2000, 1, 2).asks(100, 2), inGrace)},
+		{story: "a minority was down", wrong: 3, s: ending(minority().asks(100, 2), inGrace)},
+		{story: "a minority was down, and the holder has a key", s: ending(leftOver(minority(), 3000).asks(100, 2), inGrace)},
+		{story: "a minority was down, and that key is gone", wrong: 3, s: ending(leftOver(minority(), 1900).asks(100, 2), inGrace)},
+		{story: "the holder has a key, and no node was down", wrong: 3, s: ending(leftOver(heldUntilOutage(), 3000).asks(100, 2), inGrace)},
 		{story: "an earlier release", wrong: 3, s: ending(outage().asks(100, 2), inGrace).with(withoutRules)},
 	} {
 		t.Run(test.story, func(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
 //   - the call returned, if the loss guard delayed the attempt and extended its key;
-//   - the call returned or its grace was over, if the attempt won after the outage of a majority;
+//   - the call returned or its grace was over, if the attempt won after the outage of a majority, or
+//     after that of a minority while a node had another key;
 //   - the last fault ended that kept this client's deletes from this node;
 //   - the last pause or clock fault of the client ended, which delays the timers of its cleanup.
 //

@@ -10,8 +10,8 @@ import (
 // down sooner, both may lack the key, as if they had been down together.
 const repairTime = 250 * time.Millisecond
 
-// downtimes finds out when a majority of the nodes has been unreachable at one time. A connection that
-// merely ends does not count, because proxies close healthy connections.
+// downtimes records when the nodes have been unreachable, and finds the outages of a majority. A
+// connection that merely ends does not count, because proxies close healthy connections.
 type downtimes struct {
 	spare       int          // see Set.Spare
 	recoveredAt atomic.Int64 // see Set.RecoveredAt
@@ -29,6 +29,22 @@ type downtime struct {
 // RecoveredAt returns when a node last came back after it had been part of an unreachable majority, or
 // 0 if that has not happened.
 func (s *Set) RecoveredAt() time.Duration { return time.Duration(s.downtimes.recoveredAt.Load()) }
+
+// ReturnedAfter returns the nodes that have become reachable again after since, and when the last of
+// them did.
+func (s *Set) ReturnedAfter(since time.Duration) (nodes Mask, last time.Duration) {
+	d := &s.downtimes
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	for i, t := range d.latest {
+		if t.to > since {
+			nodes |= Bit(i)
+			last = max(last, t.to)
+		}
+	}
+	return nodes, last
+}
 
 // record records that the number of unreachable servers of node i has changed.
 func (d *downtimes) record(i, servers int, now time.Duration) {

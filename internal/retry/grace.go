@@ -3,34 +3,115 @@ package retry
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
 )
 
-// This file has the rule Grace of docs/algorithm.md. If a majority of the nodes comes back empty, a
-// waiter wins at once, while the holder has yet to find out and to stop.
+// This file has the rule Grace of docs/algorithm.md. If nodes that come back empty cost a holder its
+// quorum, a waiter wins at once, while the holder has yet to find out and to stop.
 
 // GraceLeft returns how much longer a caller that has won must hold back, or 0.
 func (l *Loop) GraceLeft() time.Duration {
-	nodes, terms := l.scheduler.nodes, l.waiter.spec.Terms
-	waitsForHolders := l.planner.Wait && !l.planner.SkipHeld
-	since, recovered := l.planner.holder.awaitedSince, nodes.RecoveredAt()
-	if !waitsForHolders || since == 0 || since >= recovered {
+	nodes := l.scheduler.nodes
+	since, began := l.awaitedSince(), max(nodes.RecoveredAt(), l.planner.holder.displacedAt)
+	if since == 0 || since >= began {
 		return 0
 	}
-	return max(recovered+terms.Grace()-nodes.Now(), 0)
+	return max(began+l.waiter.spec.Terms.Grace()-nodes.Now(), 0)
 }
 
 // AwaitGrace waits until the grace is over, or the attempt's keys need a renewal. It returns an error if
 // ctx ends or the client starts draining.
 func (l *Loop) AwaitGrace(ctx context.Context) error {
-	nodes := l.scheduler.nodes
-	l.FreeSlot()
-	l.record(l.inUse(), nodes.Now()) // a caller that gives up must not report the outage, which is over
+	return l.holdBack(ctx, min(l.GraceLeft(), l.waiter.spec.Terms.Interval()))
+}
 
-	pause := min(l.GraceLeft(), l.waiter.spec.Terms.Interval())
-	l.reportWait(pause, "")
-	if !l.sleep(ctx, pause, nil) {
-		return cmp.Or(context.Cause(ctx), context.Cause(nodes.Activity.Draining))
+// CheckDisplacement starts a grace if an attempt may have won only because a minority has just come back
+// empty. That displaces a holder whose key was on few nodes. The holder keeps its other keys until it has
+// stopped, which tells this case from a release. The error is that of AwaitGrace.
+func (l *Loop) CheckDisplacement(ctx context.Context) error {
+	nodes, spec, since := l.scheduler.nodes, &l.waiter.spec, l.awaitedSince()
+	if since == 0 || l.GraceLeft() > 0 {
+		return nil
+	}
+	grace := spec.Terms.Grace()
+	returned, returnedAt := nodes.ReturnedAfter(max(since, nodes.Now()-grace))
+	if returned == 0 {
+		return nil
+	}
+
+	replies, ok := l.inspect(ctx, 0)
+	if !ok {
+		return l.interruption(ctx)
+	}
+	if !l.showsDisplacedHolder(replies, returned) {
+		return nil
+	}
+
+	// By the next read, a release in flight has arrived, and a failed attempt has been rolled back.
+	if err := l.holdBack(ctx, min(spec.NodeTimeout, returnedAt+grace-nodes.Now())); err != nil {
+		return err
+	}
+	later, ok := l.inspect(ctx, 0)
+	if !ok {
+		return l.interruption(ctx)
+	}
+	for i, r := range later {
+		if r.Vote.Denies() && r.Found != replies[i].Found {
+			replies[i].Found = token.Found{}
+		}
+	}
+
+	if l.showsDisplacedHolder(replies, returned) {
+		l.planner.holder.displacedAt = returnedAt
 	}
 	return nil
+}
+
+// showsDisplacedHolder reports whether the replies show another value that may have had a quorum, together
+// with the nodes that have just returned and those that have not answered.
+func (l *Loop) showsDisplacedHolder(replies nodeset.Complete, returned nodeset.Mask) bool {
+	nodes := l.scheduler.nodes
+	return slices.ContainsFunc(replies, func(witness nodeset.Reply) bool {
+		other := witness.Found
+		if !other.Known || other.Value == l.key.Value() || nodes.Orphans.Has(other.Value) {
+			return false
+		}
+
+		votes := returned
+		for i, r := range replies {
+			if r.Found == other || !r.Vote.Denies() { // every successful read has such a vote
+				votes |= nodeset.Bit(i)
+			}
+		}
+		return votes.Len() >= nodes.Quorum
+	})
+}
+
+// awaitedSince returns when the caller began to wait for a holder, or 0 if it has not.
+func (l *Loop) awaitedSince() time.Duration {
+	if !l.planner.Wait || l.planner.SkipHeld {
+		return 0
+	}
+	return l.planner.holder.awaitedSince
+}
+
+// holdBack pauses an attempt that has won.
+func (l *Loop) holdBack(ctx context.Context, pause time.Duration) error {
+	l.FreeSlot()
+	l.record(l.inUse(), l.scheduler.nodes.Now()) // a caller that gives up must not report the outage, which is over
+
+	l.reportWait(pause, "")
+	if !l.sleep(ctx, pause, nil) {
+		return l.interruption(ctx)
+	}
+	return nil
+}
+
+// interruption returns why a wait has ended early: ctx has ended, or the client is draining.
+func (l *Loop) interruption(ctx context.Context) error {
+	return cmp.Or(context.Cause(ctx), context.Cause(l.scheduler.nodes.Activity.Draining))
 }

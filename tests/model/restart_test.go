@@ -125,13 +125,26 @@ func (m *lockModel) checkGrace(h *modelHold, back time.Duration) {
 }
 
 // noteOutageLocked runs when node i goes down or comes back. If a majority has been down with it or shortly
-// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes.
+// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes. Otherwise
+// the grace also needs another value.
 func (m *lockModel) noteOutageLocked(i int) {
+	m.displaceUntil = m.log.now() + modelReconnectSpacing + modelGrace(slices.Max(m.scenario.ttls()))
+
 	down := slices.DeleteFunc(slices.Clone(m.downUntil), func(until time.Duration) bool {
 		return until == 0 || until < m.downSince[i]-modelRepairTime
 	})
 	if len(m.nodes)-len(down) < m.scenario.quorum() {
-		m.graceUntil = m.log.now() + modelReconnectSpacing + modelGrace(slices.Max(m.scenario.ttls()))
+		m.graceUntil = m.displaceUntil
+	}
+}
+
+// noteDisplacementLocked records a value that has a quorum while another value is left, which may be that of
+// a displaced holder. copies has the number of nodes for each value of one key.
+func (m *lockModel) noteDisplacementLocked(copies map[string]int) {
+	for value, count := range copies {
+		if len(copies) > 1 && count >= m.scenario.quorum() {
+			m.displacing[modelToken(value)] = m.displaceUntil
+		}
 	}
 }
 
@@ -144,5 +157,5 @@ func (m *lockModel) mayBeInGraceLocked(token string) bool {
 			copies++
 		}
 	}
-	return m.log.now() < m.graceUntil && !m.deleted[token] && copies >= m.scenario.quorum()
+	return m.log.now() < max(m.graceUntil, m.displacing[token]) && !m.deleted[token] && copies >= m.scenario.quorum()
 }

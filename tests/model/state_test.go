@@ -45,7 +45,10 @@ type lockModel struct {
 
 	downSince  []time.Duration // by node: when it last went down; guarded by mu
 	downUntil  []time.Duration // by node: until when a client may fail to connect, or 0; guarded by mu
-	graceUntil time.Duration   // until when a waiter may hold back; guarded by mu
+	graceUntil time.Duration   // until when any waiter may hold back; guarded by mu
+
+	displaceUntil time.Duration            // the same for a waiter that finds another value; guarded by mu
+	displacing    map[string]time.Duration // by token: displaceUntil when it last found one; guarded by mu
 
 	delayed   map[*modelCall]bool              // the running calls that Trace.Delayed has reported; guarded by mu
 	delayedAt map[modelContender]time.Duration // when a delayed call last ended or confirmed its votes; guarded by mu
@@ -92,8 +95,8 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		extendedAt: map[string]time.Duration{}, raisedAt: map[string]time.Duration{}, erased: map[string]bool{},
 		processes: map[string]*modelProcess{}, deleted: map[string]bool{}, polledAt: map[string]time.Duration{},
 		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
-		contactedAt: map[modelContact]time.Duration{},
-		downSince:   make([]time.Duration, len(nodes)), downUntil: make([]time.Duration, len(nodes)),
+		contactedAt: map[modelContact]time.Duration{}, displacing: map[string]time.Duration{},
+		downSince: make([]time.Duration, len(nodes)), downUntil: make([]time.Duration, len(nodes)),
 		delayed: map[*modelCall]bool{}, delayedAt: map[modelContender]time.Duration{},
 	}
 }

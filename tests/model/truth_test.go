@@ -36,10 +36,11 @@ func (m *lockModel) sample() {
 func (m *lockModel) sampleLocked() {
 	now := m.log.now()
 	for _, name := range m.scenario.names {
-		h := m.latest[name]
+		h, copies := m.latest[name], map[string]int{}
 		for i, n := range m.nodes {
 			value, _, ok := n.Get(name)
 			if ok {
+				copies[value]++
 				m.storedAt[modelCopy{i, name, value}] = now
 			}
 			if h == nil || value == h.value {
@@ -51,6 +52,7 @@ func (m *lockModel) sampleLocked() {
 				h.freed[i] = true
 			}
 		}
+		m.noteDisplacementLocked(copies)
 	}
 }
 
