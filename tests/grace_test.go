@@ -157,6 +157,39 @@ func TestAWaiterHoldsBackIfOneRestartHasDisplacedTheHolder(t *testing.T) {
 	})
 }
 
+func TestAWaiterHoldsBackForAKeyOnANodeThatRestartedEarlier(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{Polling: true}, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client)
+		restartEmpty(20*ms, c.nodes[0])
+		time.Sleep(500 * ms) // the holder repairs that node
+
+		c.nodes[2].Forget()
+		restartEmpty(20*ms, c.nodes[1])
+		requireAcquiredAfter(t, defaultGrace, standby)
+	})
+}
+
+func TestAWaiterHoldsBackIfTheDisplacedHoldersLastNodeGoesDownToo(t *testing.T) {
+	for voter := range 2 {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			mustAcquire(t, c.contender("holder"), jobTTL)
+			standby := startStandby(t, c.client)
+			time.Sleep(7 * time.Second) // the waiter now polls rarely
+			c.nodes[2].Forget()
+
+			restartEmpty(20*ms, c.nodes[voter])
+			recovered := time.Now()
+			time.Sleep(100 * ms)
+			c.nodes[1-voter].Down()
+
+			got := <-standby
+			require.NoError(t, got.err)
+			assert.GreaterOrEqual(t, got.at.Sub(recovered), defaultGrace)
+		})
+	}
+}
+
 func TestOneRestartDelaysNoHandoff(t *testing.T) {
 	forEachVoter(t, func(t *testing.T, c *fixture, voter *redlocktest.Node) {
 		lock := mustAcquire(t, c.contender("holder"), jobTTL)
@@ -264,6 +297,46 @@ func TestCallersThatSawNoHolderLockAsSoonAsTheNodesStart(t *testing.T) {
 		})
 		assert.Less(t, took, time.Second+defaultGrace/2)
 	})
+}
+
+// When a quorum is back, the contenders see each other's keys, while the last node is still down.
+func TestContendersForAFreeLockHaveNoGraceAfterAnOutage(t *testing.T) {
+	for lag := 10 * ms; lag < 300*ms; lag += 20 * ms {
+		withDeployments(t, 3, func(t *testing.T, d deployment) {
+			clients := []*redlock.Client{d.newClient(), d.newClient(), d.newClient()}
+			go restartEmpty(time.Second, d.nodes[0])
+			go restartEmpty(time.Second+lag, d.nodes[1])
+			time.Sleep(10 * ms)
+
+			job := func(context.Context, *redlock.Lock) error {
+				time.Sleep(100 * ms)
+				return nil
+			}
+			var callers sync.WaitGroup
+			for _, client := range clients {
+				callers.Go(func() {
+					assert.NoError(t, client.Do(t.Context(), lockName, jobTTL, job, redlock.WaitAtMost(2900*ms)))
+				})
+			}
+			callers.Wait()
+			time.Sleep(lag) // until both nodes are back
+		})
+	}
+}
+
+func TestAKeyThatMissedItsReleaseCausesNoGrace(t *testing.T) {
+	for stale := range 3 {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			first, second := c.nodes[stale], c.nodes[(stale+1)%3]
+			occupy("released", jobTTL, first)
+			first.Down()
+			second.Down()
+			time.AfterFunc(time.Second, first.Up)
+			time.AfterFunc(3*time.Second, second.Up)
+
+			assert.NoError(t, c.client.Do(t.Context(), lockName, jobTTL, nothing, redlock.WaitAtMost(4900*ms)))
+		})
+	}
 }
 
 func TestACallerThatQueuesDuringAnOutageHasNoGrace(t *testing.T) {

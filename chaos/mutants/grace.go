@@ -16,7 +16,7 @@ var graceMutants = []Mutant{
 	},
 	{
 		Name: "grace-only-after-majority", Breaks: "a waiter starts beside a holder whose bare quorum one restart has ended",
-		Edits:  []Edit{{"Loop.CheckDisplacement", "displacedAt = returnedAt", "displacedAt = hit(0 * returnedAt)"}},
+		Edits:  []Edit{{"Loop.CheckDisplacement", "displacedAt = returns.Last", "displacedAt = hit(0 * returns.Last)"}},
 		Trials: byTest("TestAWaiterHoldsBackIfOneRestartHasDisplacedTheHolder"), Killers: []string{killTest},
 	},
 	{

@@ -1,8 +1,9 @@
 package nodeset
 
 import (
+	"cmp"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -13,11 +14,15 @@ const repairTime = 250 * time.Millisecond
 // downtimes records when the nodes have been unreachable, and finds the outages of a majority. A
 // connection that merely ends does not count, because proxies close healthy connections.
 type downtimes struct {
-	spare       int          // see Set.Spare
-	recoveredAt atomic.Int64 // see Set.RecoveredAt
+	spare int // see Set.Spare
 
-	mu     sync.Mutex
-	latest []downtime // by node; guarded by mu
+	mu       sync.Mutex    // guards the following fields
+	latest   []downtime    // by node
+	lastDown time.Duration // when a server last became unreachable
+
+	// The latest outage of a majority: when the last of its servers went down, and when one last went
+	// down or came back.
+	majorityDown, majorityChanged time.Duration
 }
 
 // A downtime is a period in which the client could not connect to a node.
@@ -26,24 +31,47 @@ type downtime struct {
 	servers  int           // the node's servers that are still unreachable
 }
 
-// RecoveredAt returns when a node last came back after it had been part of an unreachable majority, or
-// 0 if that has not happened.
-func (s *Set) RecoveredAt() time.Duration { return time.Duration(s.downtimes.recoveredAt.Load()) }
-
-// ReturnedAfter returns the nodes that have become reachable again after since, and when the last of
-// them did.
-func (s *Set) ReturnedAfter(since time.Duration) (nodes Mask, last time.Duration) {
+// RecoveredAt returns when the nodes last changed during the outage of a majority, if that majority went
+// down after since. Otherwise it returns 0. The last change is normally the return of a node.
+func (s *Set) RecoveredAt(since time.Duration) time.Duration {
 	d := &s.downtimes
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
+	if d.majorityDown <= since {
+		return 0
+	}
+	return d.majorityChanged
+}
+
+// Returns describes nodes that have become reachable again.
+type Returns struct {
+	Nodes      Mask
+	Last       time.Duration // when the last of them did
+	LastOutage Mask          // that node, and any that has come back while it was down
+}
+
+// ReturnsAfter describes the nodes that have come back after since.
+func (s *Set) ReturnsAfter(since time.Duration) (r Returns) {
+	d := &s.downtimes
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	last := slices.MaxFunc(d.latest, func(a, b downtime) int { return cmp.Compare(a.to, b.to) })
+	if last.to <= since {
+		return Returns{}
+	}
+
+	r.Last = last.to
 	for i, t := range d.latest {
 		if t.to > since {
-			nodes |= Bit(i)
-			last = max(last, t.to)
+			r.Nodes |= Bit(i)
+		}
+		if t.to == last.to || t.to > last.from {
+			r.LastOutage |= Bit(i)
 		}
 	}
-	return nodes, last
+	return r
 }
 
 // record records that the number of unreachable servers of node i has changed.
@@ -54,14 +82,17 @@ func (d *downtimes) record(i, servers int, now time.Duration) {
 	own := &d.latest[i]
 	before := own.servers
 	own.servers = servers
-	switch {
-	case before == 0:
+	if before == 0 {
 		own.from = now
-	case servers < before:
+	}
+	if servers > before {
+		d.lastDown = now
+	} else {
 		own.to = now
-		if d.countSinceLocked(own.from-repairTime) > d.spare {
-			d.recoveredAt.Store(int64(now))
-		}
+	}
+
+	if d.countSinceLocked(own.from-repairTime) > d.spare {
+		d.majorityDown, d.majorityChanged = d.lastDown, now
 	}
 }
 

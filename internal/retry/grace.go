@@ -3,7 +3,6 @@ package retry
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -15,9 +14,12 @@ import (
 
 // GraceLeft returns how much longer a caller that has won must hold back, or 0.
 func (l *Loop) GraceLeft() time.Duration {
-	nodes := l.scheduler.nodes
-	since, began := l.awaitedSince(), max(nodes.RecoveredAt(), l.planner.holder.displacedAt)
-	if since == 0 || since >= began {
+	nodes, since := l.scheduler.nodes, l.awaitedSince()
+	if since == 0 {
+		return 0
+	}
+	began := max(nodes.RecoveredAt(since), l.planner.holder.displacedAt)
+	if began == 0 {
 		return 0
 	}
 	return max(began+l.waiter.spec.Terms.Grace()-nodes.Now(), 0)
@@ -38,8 +40,8 @@ func (l *Loop) CheckDisplacement(ctx context.Context) error {
 		return nil
 	}
 	grace := spec.Terms.Grace()
-	returned, returnedAt := nodes.ReturnedAfter(max(since, nodes.Now()-grace))
-	if returned == 0 {
+	returns := nodes.ReturnsAfter(max(since, nodes.Now()-grace))
+	if returns.Nodes == 0 {
 		return nil
 	}
 
@@ -47,12 +49,12 @@ func (l *Loop) CheckDisplacement(ctx context.Context) error {
 	if !ok {
 		return l.interruption(ctx)
 	}
-	if !l.showsDisplacedHolder(replies, returned) {
+	if !l.showsDisplacedHolder(replies, returns) {
 		return nil
 	}
 
 	// By the next read, a release in flight has arrived, and a failed attempt has been rolled back.
-	if err := l.holdBack(ctx, min(spec.NodeTimeout, returnedAt+grace-nodes.Now())); err != nil {
+	if err := l.holdBack(ctx, min(spec.NodeTimeout, returns.Last+grace-nodes.Now())); err != nil {
 		return err
 	}
 	later, ok := l.inspect(ctx, 0)
@@ -65,30 +67,34 @@ func (l *Loop) CheckDisplacement(ctx context.Context) error {
 		}
 	}
 
-	if l.showsDisplacedHolder(replies, returned) {
-		l.planner.holder.displacedAt = returnedAt
+	if l.showsDisplacedHolder(replies, returns) {
+		l.planner.holder.displacedAt = returns.Last
 	}
 	return nil
 }
 
 // showsDisplacedHolder reports whether the replies show another value that may have had a quorum, together
 // with the nodes that have just returned and those that have not answered.
-func (l *Loop) showsDisplacedHolder(replies nodeset.Complete, returned nodeset.Mask) bool {
+func (l *Loop) showsDisplacedHolder(replies nodeset.Complete, returns nodeset.Returns) bool {
 	nodes := l.scheduler.nodes
-	return slices.ContainsFunc(replies, func(witness nodeset.Reply) bool {
-		other := witness.Found
-		if !other.Known || other.Value == l.key.Value() || nodes.Orphans.Has(other.Value) {
-			return false
+	for i, witness := range replies {
+		value := witness.Found.Value
+		isAnothers := witness.Found.Known && value != l.key.Value() && !nodes.Orphans.Has(value)
+		if !isAnothers || returns.LastOutage.Has(i) { // a node that was down may have missed the release
+			continue
 		}
 
-		votes := returned
-		for i, r := range replies {
-			if r.Found == other || !r.Vote.Denies() { // every successful read has such a vote
-				votes |= nodeset.Bit(i)
+		votes := returns.Nodes | returns.LastOutage
+		for j, r := range replies {
+			if r.Found == witness.Found || !r.Vote.Denies() { // every successful read has such a vote
+				votes |= nodeset.Bit(j)
 			}
 		}
-		return votes.Len() >= nodes.Quorum
-	})
+		if votes.Len() >= nodes.Quorum {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitedSince returns when the caller began to wait for a holder, or 0 if it has not.
