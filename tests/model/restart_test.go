@@ -101,6 +101,24 @@ func (m *lockModel) hasRefusedRepair(i int, h *modelHold, since time.Duration) b
 	})
 }
 
+// wasDeniedLocked reports whether so many nodes have denied h's latest extension that it had no quorum, after a
+// loss of its key. The nodes answer at different times, so one may have been repaired by the time that another
+// loses the key.
+func (m *lockModel) wasDeniedLocked(h *modelHold) bool {
+	denials := 0
+	for _, n := range m.nodes {
+		for _, r := range slices.Backward(n.Commands()) {
+			if r.Op == node.OpExtend && r.Value == h.value {
+				if r.Answer.Vote.Denies() && m.log.now()-r.Arrived.Sub(m.log.start) <= modelNodeTimeout {
+					denials++
+				}
+				break
+			}
+		}
+	}
+	return h.erased && len(m.nodes)-denials < m.scenario.quorum()
+}
+
 // checkStopped checks that h has ended, because all nodes have come back without its key.
 func (m *lockModel) checkStopped(h *modelHold) {
 	m.log.count("loss after a restart")

@@ -316,7 +316,7 @@ func (m *lockModel) checkLossLocked(h *modelHold) {
 		}
 		return
 	}
-	if h.quorumLost {
+	if h.quorumLost = h.quorumLost || m.wasDeniedLocked(h); h.quorumLost {
 		return
 	}
 	m.log.count("expiry")
