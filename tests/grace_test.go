@@ -110,6 +110,25 @@ func TestAWaiterNoticesANodeThatWentDownBeforeItsCall(t *testing.T) {
 	}
 }
 
+func TestAWaiterThatBeginsInARollingRestartSeesNoMajorityGoDown(t *testing.T) {
+	for first := range 3 {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			lock := mustAcquire(t, c.contender("holder"), jobTTL)
+			go restartEmpty(300*ms, c.nodes[first])
+			time.Sleep(10 * ms)
+			standby := startStandby(t, c.contender("standby"))
+			time.Sleep(2 * time.Second)
+
+			restartEmpty(300*ms, c.nodes[(first+1)%3])
+			time.Sleep(100 * ms)
+			assert.Less(t, durationOf(func() {
+				require.NoError(t, lock.Release(t.Context()))
+				require.NoError(t, (<-standby).err)
+			}), defaultGrace/2)
+		})
+	}
+}
+
 func TestAWaiterHoldsBackIfRestartsLeftNoTimeForARepair(t *testing.T) {
 	withDeployments(t, 3, func(t *testing.T, d deployment) {
 		lock := mustAcquire(t, d.newClient(), jobTTL)

@@ -26,7 +26,7 @@ var graceMutants = []Mutant{
 	},
 	{
 		Name: "grace-misses-earlier-outage", Breaks: "a caller that starts in the queue does not notice a node that is already down",
-		Edits:  []Edit{{"acquisition.runWith", "a.client.watchDisconnected()", "hit(0)"}},
+		Edits:  []Edit{{"Loop.reportWait", "hook != nil && l.planner", "hit(false) && l.planner"}},
 		Trials: byTest("TestAWaiterNoticesANodeThatWentDownBeforeItsCall"), Killers: []string{killTest},
 	},
 }

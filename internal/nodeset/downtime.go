@@ -106,6 +106,16 @@ func (d *downtimes) countSinceLocked(since time.Duration) (count int) {
 	return count
 }
 
+// IsUnreachable reports whether the client has failed to connect to the node, and has not reached it since.
+func (m *Member) IsUnreachable() bool {
+	if m.Responsive() {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.health.isUnreachable()
+}
+
 // unreachableServersLocked returns how many of the node's servers the client cannot connect to.
 func (m *Member) unreachableServersLocked() (count int) {
 	if m.health.isUnreachable() {

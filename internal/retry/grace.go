@@ -99,7 +99,7 @@ func (l *Loop) showsDisplacedHolder(replies nodeset.Complete, returns nodeset.Re
 
 // awaitedSince returns when the caller began to wait for a holder, or 0 if it has not.
 func (l *Loop) awaitedSince() time.Duration {
-	if !l.planner.Wait || l.planner.SkipHeld {
+	if !l.planner.waitsForHolders() {
 		return 0
 	}
 	return l.planner.holder.awaitedSince
