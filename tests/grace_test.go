@@ -288,6 +288,23 @@ func TestAWaiterWhoseKeysVanishInItsGraceGetsNoLockFromThem(t *testing.T) {
 	})
 }
 
+func TestAWaiterWhoseKeysVanishInItsGraceReportsNoOutage(t *testing.T) {
+	var failures []error
+	trace := &redlock.Trace{Attempt: func(_ context.Context, i redlock.AttemptInfo) { failures = append(failures, i.Err) }}
+	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client)
+		restartEmpty(20*ms, c.nodes...)
+
+		time.Sleep(defaultGrace / 2)
+		c.each((*redlocktest.Node).Forget)
+		require.NoError(t, (<-standby).err)
+
+		last := failures[len(failures)-2] // the attempt before the one that has won
+		requireClass(t, redlock.ErrHeld, last)
+	})
+}
+
 func TestShutdownEndsAGrace(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		mustAcquire(t, c.contender("holder"), jobTTL)

@@ -16,7 +16,7 @@ var contentionMutants = []Mutant{
 	},
 	{
 		Name: "held-as-outage", Breaks: "a lock that another client holds is reported as no quorum",
-		Edits:  []Edit{{"classifier.classify", "= Held", "= hit(NoQuorum)"}},
+		Edits:  []Edit{{"classifier.classify", "= Held\n\t\tf.Holder", "= hit(NoQuorum)\n\t\tf.Holder"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{

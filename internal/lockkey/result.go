@@ -18,6 +18,7 @@ type Result struct {
 
 	fenceConflict bool // a quorum set the key, but with different fencing tokens
 	unconfirmed   bool // a quorum set the key, but did not confirm it
+	lapsed        bool // a quorum set the key, but Renew has failed
 	round         *round
 	bare          *round // the round with the quorum, if the loss guard needs more votes than it got
 }

@@ -63,7 +63,7 @@ func (k *Key) Renew(ctx context.Context) Result {
 	r.broadcast(true)
 
 	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
-	result.unconfirmed = !result.Won
+	result.lapsed = !result.Won
 	return result
 }
 
