@@ -142,8 +142,8 @@ func TestAWaiterHoldsBackIfRestartsLeftNoTimeForARepair(t *testing.T) {
 	})
 }
 
-// acquireOnBareQuorum returns a lock that only the first nodes have, until its first repair. The others
-// have refused it for a loser's key, which is gone.
+// acquireOnBareQuorum returns a lock whose key is on only a quorum until its first repair. The other nodes
+// refuse the key because they briefly have a loser's key.
 func acquireOnBareQuorum(t *testing.T, c *fixture) *redlock.Lock {
 	t.Helper()
 	occupy("loser", 10*ms, c.nodes[len(c.nodes)/2+1:]...)

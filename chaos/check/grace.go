@@ -136,7 +136,8 @@ func (x *index) graceEnds() func(*history.Key) time.Duration {
 	}
 }
 
-// graceEndAfter returns when the grace for an outage has ended for the waiter that may have set k, or 0.
+// graceEndAfter returns the latest end of the grace after outage, among the waiters that may have set k. It
+// returns 0 if there is no such waiter.
 func (x *index) graceEndAfter(outage history.Span, k *history.Key) (end time.Duration) {
 	if k.From < outage.From {
 		return 0
@@ -151,8 +152,8 @@ func (x *index) graceEndAfter(outage history.Span, k *history.Key) (end time.Dur
 	return end
 }
 
-// hasRival reports whether a node had another token's key for the same lock while the attempt of k looked
-// for one. That takes a round to win and a round to read.
+// hasRival reports whether a node had another token's key for the same lock within two rounds after k was
+// set. A waiter needs one round to win, and one to look for a displaced holder.
 func (x *index) hasRival(keys []history.Key, k *history.Key) bool {
 	looking := history.Span{From: k.From + 1, To: k.From + 2*x.Timeout}
 	return slices.ContainsFunc(keys, func(other history.Key) bool {

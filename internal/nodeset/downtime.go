@@ -20,9 +20,9 @@ type downtimes struct {
 	latest   []downtime    // by node
 	lastDown time.Duration // when a server last became unreachable
 
-	// The latest outage of a majority: when the last of its servers went down, and when one last went
-	// down or came back.
-	majorityDown, majorityChanged time.Duration
+	// These fields describe the latest outage of a majority.
+	majorityDown    time.Duration // when the last of its servers went down
+	majorityChanged time.Duration // when one of its servers last went down or came back
 }
 
 // A downtime is a period in which the client could not connect to a node.
@@ -31,8 +31,8 @@ type downtime struct {
 	servers  int           // the node's servers that are still unreachable
 }
 
-// RecoveredAt returns when the nodes last changed during the outage of a majority, if that majority went
-// down after since. Otherwise it returns 0. The last change is normally the return of a node.
+// RecoveredAt returns the last time that a node came back or went down in the latest outage of a majority.
+// It returns 0 unless that majority went down after since.
 func (s *Set) RecoveredAt(since time.Duration) time.Duration {
 	d := &s.downtimes
 	d.mu.Lock()
@@ -47,8 +47,8 @@ func (s *Set) RecoveredAt(since time.Duration) time.Duration {
 // Returns describes nodes that have become reachable again.
 type Returns struct {
 	Nodes      Mask
-	Last       time.Duration // when the last of them did
-	LastOutage Mask          // that node, and any that has come back while it was down
+	Last       time.Duration // when the last of Nodes came back
+	LastOutage Mask          // that last node, and the nodes that came back during its outage
 }
 
 // ReturnsAfter describes the nodes that have come back after since.

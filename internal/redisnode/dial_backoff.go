@@ -24,9 +24,8 @@ const (
 // I/O, and is guarded by the sender's mutex.
 //
 // The backoff grows after each failure, up to a second, and is reset when a new connection answers a
-// command. A dial that fails during the backoff does not prolong it.
-// Each pause has a jitter of ±50%, so that clients that see the same stall do
-// not all reconnect at the same moment.
+// command. A dial that fails during the backoff does not prolong it. Each pause has a jitter of ±50%,
+// so that clients that see the same stall do not all reconnect at the same moment.
 //
 // The requests of a patient node wait through several dials. Such a node therefore dials once per
 // second while requests wait, instead of once per call.

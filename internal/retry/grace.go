@@ -31,9 +31,9 @@ func (l *Loop) AwaitGrace(ctx context.Context) error {
 	return l.holdBack(ctx, min(l.GraceLeft(), l.waiter.spec.Terms.Interval()))
 }
 
-// CheckDisplacement starts a grace if an attempt may have won only because a minority has just come back
-// empty. That displaces a holder whose key was on few nodes. The holder keeps its other keys until it has
-// stopped, which tells this case from a release. The error is that of AwaitGrace.
+// CheckDisplacement starts a grace if the restart of a minority may have cost the previous holder its
+// quorum. A displaced holder keeps its remaining keys until it has stopped, whereas a release deletes them.
+// CheckDisplacement returns an error if ctx ends or the client starts draining.
 func (l *Loop) CheckDisplacement(ctx context.Context) error {
 	nodes, spec, since := l.scheduler.nodes, &l.waiter.spec, l.awaitedSince()
 	if since == 0 || l.GraceLeft() > 0 {
@@ -79,8 +79,8 @@ func (l *Loop) showsDisplacedHolder(replies nodeset.Complete, returns nodeset.Re
 	nodes := l.scheduler.nodes
 	for i, witness := range replies {
 		value := witness.Found.Value
-		isAnothers := witness.Found.Known && value != l.key.Value() && !nodes.Orphans.Has(value)
-		if !isAnothers || returns.LastOutage.Has(i) { // a node that was down may have missed the release
+		isRival := witness.Found.Known && value != l.key.Value() && !nodes.Orphans.Has(value)
+		if !isRival || returns.LastOutage.Has(i) { // a node that was down may have missed the release
 			continue
 		}
 

@@ -101,9 +101,9 @@ func (m *lockModel) hasRefusedRepair(i int, h *modelHold, since time.Duration) b
 	})
 }
 
-// wasDeniedLocked reports whether so many nodes have denied h's latest extension that it had no quorum, after a
-// loss of its key. The nodes answer at different times, so one may have been repaired by the time that another
-// loses the key.
+// wasDeniedLocked reports whether a node has lost h's key, and denials have ruled out a quorum for h's latest
+// extension. The nodes answer at different times, so a node that has denied the extension may be repaired
+// before another node loses the key.
 func (m *lockModel) wasDeniedLocked(h *modelHold) bool {
 	denials := 0
 	for _, n := range m.nodes {
@@ -143,8 +143,8 @@ func (m *lockModel) checkGrace(h *modelHold, back time.Duration) {
 }
 
 // noteOutageLocked runs when node i goes down or comes back. If a majority has been down with it or shortly
-// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes. Otherwise
-// the grace also needs another value.
+// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes. After the
+// outage of a minority, a waiter has a grace only if it finds another value.
 func (m *lockModel) noteOutageLocked(i int) {
 	m.displaceUntil = m.log.now() + modelReconnectSpacing + modelGrace(slices.Max(m.scenario.ttls()))
 

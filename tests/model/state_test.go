@@ -316,7 +316,8 @@ func (m *lockModel) checkLossLocked(h *modelHold) {
 		}
 		return
 	}
-	if h.quorumLost = h.quorumLost || m.wasDeniedLocked(h); h.quorumLost {
+	h.quorumLost = h.quorumLost || m.wasDeniedLocked(h)
+	if h.quorumLost {
 		return
 	}
 	m.log.count("expiry")
