@@ -206,6 +206,34 @@ func TestARepairThatTimesOutIsRepeatedBeforeTheNextRestart(t *testing.T) {
 	}
 }
 
+// The second extension reaches node 0 before the repair by the first, and node 1 after that repair.
+func TestADenialFromBeforeARepairEndsNoLock(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		var isLate atomic.Bool
+		client := c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
+			if i == 1 && isLate.Load() {
+				sendLate(conn, r, 30*ms)
+			} else {
+				conn.Send(r)
+			}
+		})
+		lock := mustAcquire(t, client, jobTTL)
+		c.nodes[0].Forget()
+		c.nodes[0].Slow(5 * ms)
+		require.NoError(t, lock.Extend(t.Context(), jobTTL))
+
+		isLate.Store(true)
+		time.AfterFunc(20*ms, func() {
+			assert.Equal(t, 3, c.holding(lock))
+			c.nodes[1].Forget()
+		})
+		require.NoError(t, lock.Extend(t.Context(), jobTTL))
+
+		time.Sleep(time.Second)
+		assert.Equal(t, 3, c.holding(lock))
+	})
+}
+
 func TestAConnectionThatEndsBetweenAVoteAndTheReturnIsNoticed(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[1].Slow(20 * ms)

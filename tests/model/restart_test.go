@@ -101,24 +101,6 @@ func (m *lockModel) hasRefusedRepair(i int, h *modelHold, since time.Duration) b
 	})
 }
 
-// wasDeniedLocked reports whether a node has lost h's key, and denials have ruled out a quorum for h's latest
-// extension. The nodes answer at different times, so a node that has denied the extension may be repaired
-// before another node loses the key.
-func (m *lockModel) wasDeniedLocked(h *modelHold) bool {
-	denials := 0
-	for _, n := range m.nodes {
-		for _, r := range slices.Backward(n.Commands()) {
-			if r.Op == node.OpExtend && r.Value == h.value {
-				if r.Answer.Vote.Denies() && m.log.now()-r.Arrived.Sub(m.log.start) <= modelNodeTimeout {
-					denials++
-				}
-				break
-			}
-		}
-	}
-	return h.erased && len(m.nodes)-denials < m.scenario.quorum()
-}
-
 // checkStopped checks that h has ended, because all nodes have come back without its key.
 func (m *lockModel) checkStopped(h *modelHold) {
 	m.log.count("loss after a restart")

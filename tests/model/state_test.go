@@ -316,7 +316,6 @@ func (m *lockModel) checkLossLocked(h *modelHold) {
 		}
 		return
 	}
-	h.quorumLost = h.quorumLost || m.wasDeniedLocked(h)
 	if h.quorumLost {
 		return
 	}
