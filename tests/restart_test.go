@@ -358,6 +358,40 @@ func TestAFailingNodeGetsFewDials(t *testing.T) {
 	}
 }
 
+// A node that needs no connection is ready even while it fails every request.
+func TestADialDoesNotReviveANodeThatNeedsNoConnection(t *testing.T) {
+	for name, use := range map[string]func(t *testing.T, c *fixture, client *redlock.Client){
+		"holder": func(t *testing.T, _ *fixture, client *redlock.Client) {
+			t.Helper()
+			mustAcquire(t, client, jobTTL)
+		},
+		"waiter": func(t *testing.T, c *fixture, client *redlock.Client) {
+			t.Helper()
+			occupy("other", jobTTL, c.nodes...)
+			startStandby(t, client)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				var changes atomic.Int64
+				opts := &redlock.Options{Trace: &redlock.Trace{NodeChanged: func(redlock.NodeHealth) { changes.Add(1) }}}
+				client := c.interceptedClient(opts, func(i int, conn node.Node, r *node.Request) {
+					if i != 0 {
+						conn.Send(r)
+					} else if r.Begin() {
+						r.Answer(node.Answer{Vote: node.VoteNotSent, Err: errors.New("connection refused")})
+					}
+				})
+
+				use(t, c, client)
+				time.Sleep(jobTTL / 2)
+				assert.Equal(t, redlock.NodeDown, client.Health()[0].State)
+				assert.EqualValues(t, 1, changes.Load())
+			})
+		})
+	}
+}
+
 // holdMany returns locks of one new client, which keeps them alive.
 func holdMany(t *testing.T, nodes []*redis.Options, count int) (locks []*redlock.Lock) {
 	client, err := redlock.New(nodes, &redlock.Options{Owner: "holder"})

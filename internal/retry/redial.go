@@ -98,7 +98,10 @@ func (r *Redialer) try(s server) {
 		return
 	}
 
-	err := r.Nodes.Members[s.node].Redial()
+	var err error
+	if member := r.Nodes.Members[s.node]; key == nil || !member.FailsWhileReady() {
+		err = member.Redial()
+	}
 	if err == nil && key != nil {
 		err = key.Probe(s.node)
 	}
