@@ -3,10 +3,11 @@ scale: true
 require: holds
 nodes: 3
 ttl: 20s
-# Each hold spans three restarts, and begins between two. A lock that is granted with a bare quorum just
-# before a restart has no time for a repair.
-hold: {min: 4500ms, max: 4550ms}
+# A lock that is granted with a bare quorum just before a restart has no time for a repair. The clients
+# start within the first second, and each hold spans three restarts, so no hold begins less than 350 ms
+# before a restart.
+hold: {min: 4500ms, max: 4510ms}
 duration: 15s
 min_grants: 2
 faults:
-  - {fault: restart-forget, at: 750ms, for: 300ms, every: 1500ms, nodes: rolling}
+  - {fault: restart-forget, at: 1400ms, for: 300ms, every: 1500ms, nodes: rolling}
