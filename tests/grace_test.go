@@ -305,6 +305,20 @@ func TestAWaiterWhoseKeysVanishInItsGraceReportsNoOutage(t *testing.T) {
 	})
 }
 
+func TestALastAttemptWhoseKeysVanishInItsGraceIsRepeated(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		mustAcquire(t, c.contender("holder"), jobTTL)
+		standby := startStandby(t, c.client, func(o *redlock.Options) {
+			o.Attempts, o.RetryMin, o.RetryMax = 2, defaultGrace/2, defaultGrace/2
+		})
+		restartEmpty(20*ms, c.nodes...)
+
+		time.Sleep(defaultGrace * 3 / 4)
+		c.each((*redlocktest.Node).Forget)
+		assert.NoError(t, (<-standby).err)
+	})
+}
+
 func TestShutdownEndsAGrace(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		mustAcquire(t, c.contender("holder"), jobTTL)
