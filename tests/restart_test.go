@@ -358,6 +358,46 @@ func TestAFailingNodeGetsFewDials(t *testing.T) {
 	}
 }
 
+// A connectCounter counts the calls of its node's Connect.
+type connectCounter struct {
+	node.Node
+	calls *atomic.Int64
+}
+
+func (c connectCounter) Connect(ctx context.Context) error {
+	c.calls.Add(1)
+	return c.Node.Connect(ctx)
+}
+
+// READONLY ends a connection, and the node then refuses to dial for a while. Asking it again costs no
+// dial, but it does cost CPU time.
+func TestAWaiterRarelyAsksAReadOnlyNodeToConnect(t *testing.T) {
+	withNetwork(t, 3, ms, func(t *testing.T, n *network) {
+		var calls atomic.Int64
+		var nodes []node.Node
+		for _, options := range n.options() {
+			redisNode, err := redlock.RedisNode(options, nil)
+			require.NoError(t, err)
+			nodes = append(nodes, connectCounter{redisNode, &calls})
+		}
+		client, err := redlock.NewFrom(nodes, nil)
+		require.NoError(t, err)
+		defer func() { assert.NoError(t, client.Close()) }()
+
+		n.setFault(func(p packet) fate {
+			if p.isLockCommand() {
+				return fate{reply: "READONLY replica"}
+			}
+			return fate{}
+		})
+		const seconds = 20
+		_, err = client.Acquire(t.Context(), lockName, jobTTL, redlock.WaitAtMost(seconds*time.Second))
+
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		assert.LessOrEqual(t, calls.Load()/3/seconds, int64(8), "calls per node and second")
+	})
+}
+
 // A node that needs no connection is ready even while it fails every request.
 func TestADialDoesNotReviveANodeThatNeedsNoConnection(t *testing.T) {
 	for name, use := range map[string]func(t *testing.T, c *fixture, client *redlock.Client){

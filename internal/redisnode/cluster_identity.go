@@ -65,7 +65,7 @@ func (id Identity) verify(slots cluster.Map, err error) error {
 		return nil
 	case err == nil:
 		return errOtherCluster
-	case !isReply(err), IsDenied(err), IsRefusedLogin(err):
+	case !IsReply(err), IsDenied(err), IsRefusedLogin(err):
 		return err
 	default:
 		// Do not wrap err. A reply such as "cluster support disabled" would then count as a

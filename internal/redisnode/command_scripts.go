@@ -104,7 +104,7 @@ type scripts [scriptCount]string
 // has served a request. It is not retried if the server forbids or lacks the command.
 func (c *conn) loadedLocked(script node.Op, hash string, err error) {
 	c.scripts[script] = hash // the server computes the hash, because FIPS 140 mode forbids SHA-1
-	if isReply(err) && !isConfig(err) && !strings.HasPrefix(err.Error(), "ERR") {
+	if IsReply(err) && !isConfig(err) && !strings.HasPrefix(err.Error(), "ERR") {
 		c.unloaded = append(c.unloaded, script)
 	}
 }

@@ -204,7 +204,7 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	}
 	useless := unproven && !errors.Is(err, errHungUp)
 	switch {
-	case isReply(err):
+	case IsReply(err):
 		// Even Connect waits for this backoff, so it must stay below a second with its jitter. It
 		// grows slowly, because a few quick retries must not use up the time of a lock.
 		r.backOff(err, now, min(r.pause*7/5, maxRedial/2))

@@ -95,7 +95,7 @@ func (s *sender) open(ctx context.Context, opt redis.Options, greet greeting) (*
 	}
 	sock.cancel()
 	_, isTLS := dialed.(*tls.Conn)
-	if ctx.Err() == nil && !isReply(err) && opt.TLSConfig == nil && !isTLS && s.isNew() && server.speaksTLS(ctx) {
+	if ctx.Err() == nil && !IsReply(err) && opt.TLSConfig == nil && !isTLS && s.isNew() && server.speaksTLS(ctx) {
 		err = errWantsTLS
 	}
 	return nil, s.openError(err)
@@ -131,11 +131,11 @@ func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet gree
 	switch {
 	case lent.isSentinel && (loggedIn || hasReply(err, []string{unknownCommand})): // a Sentinel lacks SELECT too
 		return errSentinel
-	case loggedIn && (err == nil || isReply(err) && !redis.HasErrorPrefix(err, "NOAUTH")):
+	case loggedIn && (err == nil || IsReply(err) && !redis.HasErrorPrefix(err, "NOAUTH")):
 		// The connection is usable even if the user may not load scripts, or the
 		// server is still loading its data.
 		return nil
-	case lent.refusal != nil && !isReply(err):
+	case lent.refusal != nil && !IsReply(err):
 		return lent.refusal
 	case err == nil:
 		return errors.New("go-redis returned neither a connection nor an error")

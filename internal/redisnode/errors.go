@@ -23,8 +23,8 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 func (replyError) RedisError()     {}
 
-// isReply reports whether err is an error reply from the server.
-func isReply(err error) bool {
+// IsReply reports whether err is an error reply from the server.
+func IsReply(err error) bool {
 	var reply redis.Error
 	return errors.As(err, &reply)
 }

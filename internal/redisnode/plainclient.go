@@ -39,7 +39,7 @@ func Explain(ctx context.Context, opt *redis.Options, timeout time.Duration, err
 	err = WithoutArguments(err)
 	switch {
 	case hasReply(err, []string{unknownCommand}): // the handshake below recognizes a Sentinel
-	case isReply(err):
+	case IsReply(err):
 		return n.sender.hint(err)
 	case isTimeout(err), isTLSConfig(err), ctx.Err() != nil:
 		return err

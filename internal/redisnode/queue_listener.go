@@ -59,7 +59,7 @@ func (t *turns) subscribe() (*socket, error) {
 			return err
 		}
 		_, err = messages.Receive(ctx)
-		if isReply(err) && !IsRefusedLogin(err) || errors.Is(err, io.EOF) { // some proxies hang up
+		if IsReply(err) && !IsRefusedLogin(err) || errors.Is(err, io.EOF) { // some proxies hang up
 			refused = err
 		}
 		return err

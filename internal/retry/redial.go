@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -14,7 +15,8 @@ import (
 const (
 	firstRedialPause  = time.Millisecond
 	failedRedialPause = 40 * time.Millisecond
-	configRedialPause = 10 * time.Second // only an operator can end a configuration error
+	replyRedialPause  = 250 * time.Millisecond // the server is running, and no lock needs a repair
+	configRedialPause = 10 * time.Second       // only an operator can end a configuration error
 )
 
 // A Redialer finds out when a server answers again. It makes one try at a time for each server, however
@@ -119,6 +121,8 @@ func (r *Redialer) try(s server) {
 		r.Answered(s.node, recovered)
 	case errors.Is(err, node.ErrConfig):
 		r.schedule(s, key, configRedialPause)
+	case key == nil && redisnode.IsReply(err):
+		r.schedule(s, key, replyRedialPause)
 	default:
 		r.schedule(s, key, failedRedialPause)
 	}
