@@ -384,12 +384,7 @@ func TestAWaiterRarelyAsksAReadOnlyNodeToConnect(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { assert.NoError(t, client.Close()) }()
 
-		n.setFault(func(p packet) fate {
-			if p.isLockCommand() {
-				return fate{reply: "READONLY replica"}
-			}
-			return fate{}
-		})
+		n.beginAtOnce(errorReplies("READONLY replica", time.Hour))
 		const seconds = 20
 		_, err = client.Acquire(t.Context(), lockName, jobTTL, redlock.WaitAtMost(seconds*time.Second))
 

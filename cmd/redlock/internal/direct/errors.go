@@ -3,8 +3,6 @@ package direct
 import (
 	"errors"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/cluster"
@@ -38,6 +36,5 @@ func NodeError(err error) error {
 // IsGone reports whether err is a timeout or a network error, rather than a server's reply. The
 // failure of one shard does not count, because the Cluster's other shards still work.
 func IsGone(err error) bool {
-	var reply redis.Error
-	return err != nil && !errors.As(err, &reply) && !errors.Is(err, cluster.ErrMigrating) && !errors.As(err, new(*cluster.ShardError))
+	return err != nil && !redisnode.IsReply(err) && !errors.Is(err, cluster.ErrMigrating) && !errors.As(err, new(*cluster.ShardError))
 }

@@ -13,12 +13,6 @@ import (
 // errOmitted means that a command succeeded but its reply lacks the fact.
 var errOmitted = errors.New("not in the reply")
 
-// isReply reports whether err is an error reply, as opposed to a network error.
-func isReply(err error) bool {
-	var reply redis.Error
-	return errors.As(err, &reply)
-}
-
 // isDenial reports whether the user's ACL forbids a command, a key or a channel.
 func isDenial(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
 
@@ -39,7 +33,7 @@ var (
 
 // isDisabled reports whether the server does not offer a command, whatever the user's ACL.
 func isDisabled(err error) bool {
-	if !isReply(err) {
+	if !redisnode.IsReply(err) {
 		return false
 	}
 	text := redisnode.WithoutArguments(err).Error()
@@ -48,7 +42,7 @@ func isDisabled(err error) bool {
 
 // errorText returns the message of err without passwords.
 func (m *master) errorText(err error) string {
-	if !isReply(err) {
+	if !redisnode.IsReply(err) {
 		return err.Error()
 	}
 	text := redisnode.WithoutArguments(err).Error()
