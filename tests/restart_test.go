@@ -369,8 +369,8 @@ func (c connectCounter) Connect(ctx context.Context) error {
 	return c.Node.Connect(ctx)
 }
 
-// READONLY ends a connection, and the node then refuses to dial for a while. Asking it again costs no
-// dial, but it does cost CPU time.
+// After READONLY, the client closes the connection and backs off. During that backoff Connect fails without
+// a dial but still uses CPU time, so this test counts the calls instead of the dials.
 func TestAWaiterRarelyAsksAReadOnlyNodeToConnect(t *testing.T) {
 	withNetwork(t, 3, ms, func(t *testing.T, n *network) {
 		var calls atomic.Int64

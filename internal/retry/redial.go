@@ -15,7 +15,7 @@ import (
 const (
 	firstRedialPause  = time.Millisecond
 	failedRedialPause = 40 * time.Millisecond
-	replyRedialPause  = 250 * time.Millisecond // the server is running, and no lock needs a repair
+	replyRedialPause  = 250 * time.Millisecond // after an error reply, if no lock needs the server
 	configRedialPause = 10 * time.Second       // only an operator can end a configuration error
 )
 
