@@ -29,11 +29,13 @@ var controls = []string{
 	"REDLOCK_SOAK",
 }
 
-// Clear removes the settings of the CLI, the chaos suite and the benchmark from the environment.
+// Clear removes the settings of the CLI, the chaos suite and the benchmark from the environment. It
+// also selects UTC, because "redlock once" needs -tz in other time zones.
 //
 // If a test starts its own binary as a child process, TestMain must handle that case before it calls
 // Clear, so that the child keeps the settings that the test gave it.
 func Clear() {
+	_ = os.Setenv("TZ", "UTC")
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		if isSetting(name) {

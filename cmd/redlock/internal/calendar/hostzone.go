@@ -1,0 +1,53 @@
+package calendar
+
+import (
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/jobs/period"
+)
+
+// RequireZone returns a usage error if the periods of c would follow UTC only by default, while the
+// host's scheduler follows another zone. Two daily runs can then fall into one period. The host's zone
+// would be no safe default either, because hosts can differ.
+func RequireZone(command *cli.Command, c period.Calendar) error {
+	startIsChosen := command.IsSet("tz") || command.IsSet("offset")
+	if startIsChosen || c.Length.Shortest() <= time.Hour || followsUTC(time.Now()) {
+		return nil
+	}
+
+	local := "-tz with an IANA name such as Europe/Berlin"
+	if name, ok := hostZone(); ok {
+		local = "-tz " + name
+	}
+	return exit.Errorf(exit.Usage, "this host's time zone is not UTC, so a -period of over an hour needs -tz, "+
+		"with the same value on every host and monitor: add -tz UTC, or for local time %s", local)
+}
+
+// followsUTC reports whether the zone of t agrees with UTC throughout the next year.
+func followsUTC(t time.Time) bool {
+	for months := range 12 {
+		if _, offset := t.AddDate(0, months, 0).Zone(); offset != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// hostZone returns the IANA name of the local time zone, if the host reveals it.
+func hostZone() (name string, ok bool) {
+	name = time.Local.String() // the value of TZ, or else "Local"
+	if name == "Local" {
+		name, _ = os.Readlink("/etc/localtime")
+	}
+	if _, inDatabase, found := strings.Cut(name, "zoneinfo/"); found {
+		name = inDatabase
+	}
+
+	_, err := parseZone(name)
+	return name, err == nil
+}
