@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -56,6 +57,42 @@ func TestSoakJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
 			assert.Equal(t, 76, c.end())
 		})
 	}
+}
+
+// The workers ignore SIGTERM, so the guard keeps watching them until it kills them.
+func TestSoakTheGuardOfManyWorkersUsesLittleCPU(t *testing.T) {
+	soak.Only(t)
+	const workers = `(trap '' TERM; for i in $(seq 200); do sleep 600 & done; "$@" &); sleep 600`
+	test := killCase{wrapper: []string{"sh", "-c", workers, "sh"}, fault: func(c *call) {
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+		c.awaitLog(lingers)
+
+		const window = 5 * time.Second
+		before := cpuTime(t, guardOf(c))
+		time.Sleep(window)
+		share := float64(cpuTime(t, guardOf(c))-before) / float64(window)
+		t.Logf("the guard uses %.1f%% of a core", 100*share)
+		assert.Less(t, share, 0.08)
+
+		allow(t, "-", c.masters)
+	}}
+
+	c, margin := test.measure(t, start(t))
+
+	t.Logf("the last write was %v before the lock was free", margin)
+	assert.Equal(t, 76, c.end())
+}
+
+// cpuTime returns the user and system time of a process.
+func cpuTime(t *testing.T, pid int) (total time.Duration) {
+	t.Helper()
+	const tick = 10 * time.Millisecond
+	for _, field := range strings.Fields(read(t, fmt.Sprintf("/proc/%d/stat", pid)))[13:15] {
+		ticks, err := strconv.Atoi(field)
+		require.NoError(t, err)
+		total += time.Duration(ticks) * tick
+	}
+	return total
 }
 
 // measure starts a job that writes continuously, applies the fault, and returns the time from the

@@ -149,7 +149,7 @@ func TestAProcessThatIgnoresSIGTERMKeepsTheLockAndIsLoggedOnce(t *testing.T) {
 			require.NoError(t, syscall.Kill(holder.Pid(), syscall.SIGHUP))
 			assert.Equal(t, int(syscall.SIGTERM)-256, holder.end())
 			assert.True(t, hasEnded(pid))
-			assert.Equal(t, 1, strings.Count(holder.errors(), "pid="+pid+" "))
+			assert.Equal(t, 1, strings.Count(holder.errors(), lingers+`" lock=lock pid=`+pid+" "))
 			masters.assertReleased(t)
 		})
 	}
@@ -183,7 +183,7 @@ const interruptedSuccess = `
 func TestOnceWritesItsRecordAfterTheRemainingProcessesHaveExited(t *testing.T) {
 	masters := start(t)
 	finished := filepath.Join(t.TempDir(), "finished")
-	c := masters.command(t, "once", "-keep", "1h", "-grace", "50ms", "lock", "sh", "-c", interruptedSuccess, finished).start()
+	c := masters.command(t, "once", "-fail-interrupted=false", "-keep", "1h", "-grace", "50ms", "lock", "sh", "-c", interruptedSuccess, finished).start()
 
 	c.awaitLog(lingers)
 	assert.Zero(t, masters.holds(t, "lock#done"))
@@ -256,8 +256,7 @@ func TestALogFilterWritesTheLastLineOfACrash(t *testing.T) {
 }
 
 func TestADaemonSurvivesUnlessASignalEndsTheJob(t *testing.T) {
-	// The script prints the daemon's process id once the daemon has its own session.
-	const script = `echo $(setsid -f sh -c 'echo $$; exec sleep 600 >/dev/null'); exit $0`
+	const script = startDaemon + `; exit $0`
 	masters := start(t)
 	for _, c := range []struct {
 		policy   string

@@ -110,6 +110,7 @@ func TestAnInterruptedJobThatExitsZeroIsReported(t *testing.T) {
 		recorded bool
 	}{
 		"-fail-interrupted=false": {0, true},
+		"--":                      {int(syscall.SIGTERM) - 256, false}, // the default
 		"-fail-interrupted":       {int(syscall.SIGTERM) - 256, false},
 	} {
 		masters, result := start(t), writeFile(t, "")

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -12,10 +13,10 @@ import (
 )
 
 // build compiles the command and returns the path of the executable.
-func build(tb testing.TB) string {
+func build(tb testing.TB, flags ...string) string {
 	tb.Helper()
 	program := filepath.Join(tb.TempDir(), "redlock")
-	out, err := exec.Command("go", "build", "-o", program, "..").CombinedOutput()
+	out, err := exec.Command("go", slices.Concat([]string{"build", "-o", program}, flags, []string{".."})...).CombinedOutput()
 	require.NoError(tb, err, string(out))
 	return program
 }

@@ -84,6 +84,18 @@ func TestIgnoredSignalsAreIgnoredByTheJob(t *testing.T) {
 	assert.Equal(t, "lives\n", c.output())
 }
 
+func TestSIGQUITGivesTheStatusOfAShell(t *testing.T) {
+	masters := start(t)
+	c := masters.command(t, "run", "lock", "sh", "-c", "ulimit -c 0; echo runs; exec sleep 600").start()
+	c.awaitJob(t)
+
+	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGQUIT))
+
+	assert.Equal(t, 131, c.end())
+	assert.Empty(t, c.errors())
+	masters.assertReleased(t)
+}
+
 func TestGuardThatIsKilled(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "echo runs; sleep 600").start()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/supervise"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
 )
 
@@ -71,9 +72,10 @@ func (v *invocation) report(err error) {
 		}
 		v.log.Warn(text, "lock", v.name, "signal", o.Interrupted)
 	}
-	for _, p := range o.Leftovers {
-		v.log.Warn("a process of the job is still running without the lock", "lock", v.name, "pid", p.Pid, "command", p.Command)
-	}
+	v.logProcesses("sent SIGTERM to a process that outlived the job", o.terminated)
+	v.logProcesses("sent SIGKILL to a process that outlived the job", o.killed)
+	v.logProcesses("a process of the job is still running without the lock", o.Leftovers)
+
 	if v.result != "" {
 		if err := textfile.Write(v.result, o.json()); err != nil {
 			v.log.Warn("cannot write -result", "file", v.result, "err", err)
@@ -83,6 +85,13 @@ func (v *invocation) report(err error) {
 		if err := textfile.Update(v.metrics, func(old string) (string, error) { return o.metrics(old), nil }); err != nil {
 			v.log.Warn("cannot update -metrics-file", "file", v.metrics, "err", err)
 		}
+	}
+}
+
+// logProcesses logs a warning for each of the processes.
+func (v *invocation) logProcesses(text string, all []supervise.Process) {
+	for _, p := range all {
+		v.log.Warn(text, "lock", v.name, "pid", p.Pid, "command", p.Program)
 	}
 }
 

@@ -28,16 +28,20 @@ func (v *invocation) refused(ctx context.Context, o jobrun.Outcome) error {
 	case v.outcome.Delay != nil: // other hosts may have skipped the job, expecting this host to run it
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
 	default:
-		return v.held(err, o.OtherWork || v.hasHolderLeft(ctx))
+		return v.held(ctx, err, o.OtherWork || v.hasHolderLeft(ctx))
 	}
 }
 
 // held returns the error for a lock that was not acquired because of other clients. The error
 // is silent, and may have status 0, only if the holder can be expected to run the job.
-func (v *invocation) held(err error, otherWork bool) error {
+func (v *invocation) held(ctx context.Context, err error, otherWork bool) error {
 	v.outcome.Outcome = "held"
+	blockedForGood := hasUnnamedHolder(err) && v.warnOfForeignKey(ctx)
+
 	var failed *redlock.QuorumError
 	switch {
+	case blockedForGood:
+		return exit.Errorf(v.notRunStatus(), "the job did not run, because the key %q is not a lock and never expires", v.masters.Prefix+v.name)
 	case otherWork:
 		return exit.Errorf(v.notRunStatus(), "the job did not run for period %s; retry with -for %[1]s: %w", v.periodID(), err)
 	case !errors.Is(err, redlock.ErrHeld):

@@ -5,7 +5,6 @@ package supervise
 import (
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -14,10 +13,13 @@ import (
 // all processes of a service get SIGTERM, a script can exit before the program has forwarded the signal.
 const forwardDelay = 50 * time.Millisecond
 
-// autoState is the guard's state for the policy Auto. It describes the processes that remain after the
-// command's main process has exited.
+// autoState is the guard's state for the policy Auto.
 type autoState struct {
-	terminated bool          // all of them have got SIGTERM
+	interrupted   bool // the terminal has sent the command a termination signal
+	sparesDaemons bool // the command has failed without a signal; a later signal does not change that
+
+	// These fields describe the processes that remain after the main process has exited.
+	terminated bool          // the command's work has got SIGTERM
 	since      time.Duration // the time of that SIGTERM, or else of the main process's exit
 	reported   bool          // lingering processes have been reported since then
 }
@@ -31,39 +33,83 @@ func (r *run) handleLeftovers(now time.Duration) bool {
 	case r.Leftovers == Kill:
 		r.stop(ByItself)
 		return false
-	case slices.ContainsFunc(r.processes(), isOrphanedGuard):
+	case r.Leftovers == Auto && !r.wasSignalled() && now-r.auto.since < forwardDelay:
+		return false
+	case now < r.scanAt:
+		return false
+	}
+
+	all := r.processes()
+	r.scanAt = now + restAfterScan(Now()-now)
+	switch {
+	case slices.ContainsFunc(all, isOrphanedGuard):
 		// A nested redlock has died. Its job is a part of this command, and its guard exits as soon as
 		// it has stopped that job.
 		return false
-	case r.Leftovers == Auto && tracksDescendants:
-		return r.handleAuto(now)
+	case r.Leftovers == Auto:
+		return r.handleAuto(now, all)
 	default:
-		return !r.terminating || len(r.members()) == 0
+		return !r.terminating || !slices.ContainsFunc(all, r.isMember)
 	}
+}
+
+// restAfterScan returns how long the guard waits before it lists the processes again, given the duration
+// of the last scan. That limits its share of a CPU, on which it has the highest priority. The rest delays
+// neither the deadline, nor a forwarded signal, nor the guard's exit after the last process.
+func restAfterScan(took time.Duration) time.Duration {
+	const factor, longest = 30, 5 * time.Second
+	return min(factor*took, longest)
 }
 
 // handleAuto is handleLeftovers for the policy Auto. It never sends SIGKILL, which would cut a cleanup
 // short.
-func (r *run) handleAuto(now time.Duration) bool {
-	waited := now - r.auto.since
-	if !r.terminating && !wasKilled(r.result.Status) {
-		return waited >= forwardDelay
+func (r *run) handleAuto(now time.Duration, all []Process) bool {
+	if !r.wasSignalled() {
+		if r.result.Status.ExitStatus() == 0 {
+			return true
+		}
+		r.auto.sparesDaemons = true
 	}
 
-	// The command did not finish, so the remaining processes may be doing its work, as under "su -c".
-	switch targets := r.signalTargets(); {
+	work := r.work(all)
+	if len(work) == 0 {
+		return true
+	}
+
+	waited := now - r.auto.since
+	switch targets := r.signalTargets(all); {
 	case r.auto.terminated:
 		r.reportLingering(waited, targets)
 	case r.terminating && len(targets) > 0:
 		// The group has got the forwarded signal, and may be stopping its children in order.
 		r.reportLingering(waited, targets)
 	case !r.terminating && waited < r.Grace:
-		// A log filter may be writing a crash's last lines, or a child may be cleaning up after Ctrl-C.
+		// A log filter may be writing a failure's last lines, or a child may be cleaning up after Ctrl-C.
 	default:
-		r.terminateAll()
-		r.auto = autoState{terminated: true, since: now}
+		r.terminate(work)
+		r.result.Terminated = work
+		r.auto.terminated = true
+		r.auto.since = now
+		r.auto.reported = false
 	}
 	return false
+}
+
+// wasSignalled reports whether a signal has interrupted or ended the command.
+func (r *run) wasSignalled() bool {
+	return r.terminating || r.auto.interrupted || wasKilled(r.result.Status)
+}
+
+// work returns the processes among all that may be doing the work of a command that did not succeed.
+// After a signal, that includes other sessions, in which "su -c" runs its command.
+func (r *run) work(all []Process) []Process {
+	if !r.auto.sparesDaemons {
+		return all
+	}
+
+	own := sessionOf(os.Getpid())
+	isDaemon := func(p Process) bool { return p.session != 0 && p.session != own }
+	return slices.DeleteFunc(slices.Clone(all), isDaemon)
 }
 
 // reportLingering tells the program once which processes have outlasted a signal by the grace period.
@@ -85,5 +131,5 @@ func wasKilled(s syscall.WaitStatus) bool {
 
 // isOrphanedGuard reports whether p is a guard that this process has adopted.
 func isOrphanedGuard(p Process) bool {
-	return p.parent == os.Getpid() && strings.HasPrefix(p.Command, guardName+" ")
+	return p.parent == os.Getpid() && p.Program == guardName
 }

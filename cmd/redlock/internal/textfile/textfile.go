@@ -3,7 +3,9 @@ package textfile
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,9 +21,15 @@ var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFF
 // Label escapes the value of a metric's label.
 func Label(value string) string { return escaper.Replace(strings.ToValidUTF8(value, "\uFFFD")) }
 
-// Write atomically replaces the named file with a world-readable file that has the given content.
-// If name is a stream, such as /dev/stderr or a pipe, Write appends to it instead.
-func Write(name, content string) error {
+// Write atomically replaces the named file with a file that has the given content, and mode 0644 before
+// the umask. If name is a stream, such as /dev/stderr or a pipe, Write appends to it instead.
+func Write(name, content string) error { return write(name, content, false) }
+
+// Publish is like [Write], but the file is world-readable whatever the umask, because node_exporter runs
+// as another user.
+func Publish(name, content string) error { return write(name, content, true) }
+
+func write(name, content string, public bool) error {
 	if own := ownOutput(name); own != nil { // a second descriptor would have its own offset
 		_, err := own.WriteString(content)
 		return err
@@ -37,14 +45,20 @@ func Write(name, content string) error {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
+
+	// os.CreateTemp would ignore the umask, and use mode 0600.
+	const mode = 0o644
+	f, err := os.OpenFile(fmt.Sprint(name, ".", rand.Uint64()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(f.Name()) // does nothing after a successful rename
+
 	_, err = f.WriteString(content)
-	err = errors.Join(err, f.Chmod(0o644), f.Close())
-	if err != nil {
+	if public {
+		err = errors.Join(err, f.Chmod(mode))
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), name)
@@ -71,7 +85,7 @@ func ownOutput(name string) *os.File {
 	return nil
 }
 
-// Update replaces a file's content with the result of the change function, which gets "" for a
+// Update publishes the result of the change function, which gets the file's content, or "" for a
 // missing file. It locks the directory, so concurrent updates in that directory run one at a time.
 // It fails on systems other than Unix.
 func Update(name string, change func(old string) (string, error)) error {
@@ -93,5 +107,5 @@ func Update(name string, change func(old string) (string, error)) error {
 	if err != nil {
 		return err
 	}
-	return Write(name, text)
+	return Publish(name, text)
 }

@@ -1,0 +1,47 @@
+package e2e_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// foreignKey is a part of the warning about a key that redlock has not set.
+const foreignKey = "the lock's key belongs to another program"
+
+func TestAnApplicationsKeyDoesNotSkipTheJobSilently(t *testing.T) {
+	masters := start(t)
+	masters.overwriteLock(t)
+	for _, line := range []string{"run", "run -held-exit 0", "run -held-exit 0 -wait 1m -skip-held", "once -keep 1h -held-exit 0"} {
+		c := masters.command(t, strings.Fields(line+" lock echo runs")...)
+
+		assert.Equal(t, 75, c.run(), line)
+		assert.Empty(t, c.output(), line)
+		assert.Equal(t, 1, strings.Count(c.errors(), foreignKey), line)
+	}
+}
+
+func TestAWaitForAnApplicationsKeyIsLogged(t *testing.T) {
+	for _, line := range []string{"run -wait forever", "once -period 366d -skew 0"} {
+		masters := start(t)
+		masters.overwriteLock(t)
+		c := masters.command(t, strings.Fields(line+" lock echo runs")...).start()
+		c.awaitLog(foreignKey)
+
+		masters.do(t, "DEL lock")
+
+		assert.Zero(t, c.end(), line)
+		assert.Equal(t, "runs\n", c.output(), line)
+	}
+}
+
+func TestTheLockOfAnotherLibraryCountsAsAHolder(t *testing.T) {
+	masters := start(t)
+	masters.do(t, "SET lock another EX 3600")
+	c := masters.command(t, "run", "-held-exit", "0", "lock", "echo", "runs")
+
+	assert.Zero(t, c.run())
+	assert.Empty(t, c.output())
+	assert.Contains(t, c.errors(), foreignKey)
+}

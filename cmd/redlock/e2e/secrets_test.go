@@ -1,0 +1,70 @@
+package e2e_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// allStrings is a script that returns the values of all string keys, such as records.
+const allStrings = `return cjson.encode(redis.call('MGET', 'lock', unpack(redis.call('KEYS', '*'))))`
+
+func TestNoArgumentOfAJobIsReported(t *testing.T) {
+	// The worker prints its process id when it is ready, and takes a moment to stop.
+	const worker = `trap 'sleep 0.3; exit' TERM; echo $$; exec >/dev/null; while :; do sleep 0.01; done`
+	leave := func(worker, then string) []string {
+		return []string{"lock", "sh", "-c", `echo $(sh -c "$0" -pSECRET &); ` + then, worker, "-pSECRET"}
+	}
+
+	for name, c := range map[string]struct {
+		args   []string
+		status int
+		leaves bool
+		logs   string
+	}{
+		"a process is left":     {args: leave(worker, "true"), leaves: true, logs: "command=sh\n"},
+		"it has renamed itself": {args: leave(`printf 'dump %s' $0 >/proc/self/comm; `+worker, "true"), leaves: true, logs: "command=dump\n"},
+		"it is stopped":         {args: leave(worker, "false"), status: 1, logs: "command=sh\n"},
+		"the job is one word":   {args: []string{"lock", "mysqldump -pSECRET"}, status: 127, logs: "mysqldump"},
+		"the name is missing":   {args: []string{"mysqldump", "-pSECRET"}, status: 64, logs: "mysqldump"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			masters := start(t)
+			result, metrics := filepath.Join(t.TempDir(), "result"), filepath.Join(t.TempDir(), "metrics")
+			flags := []string{"once", "-v", "-period", "day", "-keep-failed", "-grace", "50ms", "-result", result, "-metrics-file", metrics}
+			job := masters.command(t, slices.Concat(flags, c.args)...)
+
+			assert.Equal(t, c.status, job.run())
+
+			assert.Contains(t, job.errors(), c.logs)
+			if c.leaves {
+				assert.Contains(t, read(t, result), `"pid": `+job.firstPid())
+			}
+
+			stored, err := masters[0].Do("EVAL", allStrings, "0")
+			require.NoError(t, err)
+			assert.NotContains(t, job.errors()+read(t, result)+read(t, metrics)+fmt.Sprintf("%s", stored), "SECRET")
+		})
+	}
+}
+
+func TestTheUmaskAppliesToTheResultButNotToTheMetrics(t *testing.T) {
+	result, metrics := filepath.Join(t.TempDir(), "result"), filepath.Join(t.TempDir(), "metrics")
+	masters := start(t)
+	for umask, want := range map[string]os.FileMode{"077": 0o600, "022": 0o644} {
+		c := masters.command(t, "run", "-result", result, "-metrics-file", metrics, "lock", "true")
+		c.under("sh", "-c", `umask $0; exec "$@"`, umask)
+		require.Zero(t, c.run())
+
+		for file, mode := range map[string]os.FileMode{result: want, metrics: 0o644} {
+			info, err := os.Stat(file)
+			require.NoError(t, err)
+			assert.Equal(t, mode, info.Mode(), "%s with umask %s", file, umask)
+		}
+	}
+}

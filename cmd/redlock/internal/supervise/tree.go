@@ -1,0 +1,84 @@
+//go:build unix
+
+package supervise
+
+import (
+	"cmp"
+	"errors"
+	"syscall"
+)
+
+// unknownProgram is the Program of a process that the operating system does not describe.
+const unknownProgram = "(unknown)"
+
+// A tree is the processes of a command: its main process and all descendants.
+type tree struct {
+	pid       int   // the main process
+	shared    int   // the existing process group that the command has joined, or 0
+	unrelated []int // children of this process that are not a part of the command
+	groupGone bool  // see groupExists
+}
+
+// group returns the ID of the command's process group.
+func (t *tree) group() int { return cmp.Or(t.shared, t.pid) }
+
+// processes returns the command's live processes. If the operating system lists none although some
+// remain, one Process stands for all of them.
+func (t *tree) processes() []Process {
+	groupExists := t.groupExists()
+	listed := descendants(t.unrelated)
+	switch {
+	case len(listed) > 0 || !t.remains():
+		return listed
+	case groupExists:
+		return []Process{{Pid: t.pid, Program: unknownProgram, group: t.group()}}
+	default:
+		return []Process{{Program: unknownProgram}}
+	}
+}
+
+// remains reports whether a process of the command is certainly left, even one that is not listed.
+func (t *tree) remains() bool {
+	if adoptsOrphans {
+		return len(t.unrelated) == 0 && hasChildren()
+	}
+	return t.groupExists()
+}
+
+// groupExists reports whether the command's process group has a member. In a shared group, only the main
+// process counts. A result of false is final, because another process can then get the same ID.
+func (t *tree) groupExists() bool {
+	target := -t.pid
+	if t.shared != 0 {
+		target = t.pid
+	}
+
+	if t.pid == 0 || errors.Is(syscall.Kill(target, 0), syscall.ESRCH) {
+		t.groupGone = true
+	}
+	return !t.groupGone
+}
+
+// signal sends s to the processes. It signals whole process groups, so that no member can escape by
+// forking. The shared group and this process's group contain unrelated processes, so their members are
+// signalled individually.
+func (t *tree) signal(all []Process, s syscall.Signal) {
+	own := syscall.Getpgrp()
+	done := map[int]bool{}
+	for _, p := range all {
+		switch {
+		case p.Pid == 0: // the process is unknown, and kill(2) would signal our own group
+		case p.group == t.shared || p.group == own:
+			_ = syscall.Kill(p.Pid, s)
+		case !done[p.group]:
+			done[p.group] = true
+			_ = syscall.Kill(-p.group, s)
+		}
+	}
+}
+
+// terminate sends SIGTERM to the processes.
+func (t *tree) terminate(all []Process) {
+	t.signal(all, syscall.SIGTERM)
+	t.signal(all, syscall.SIGCONT) // a paused process handles SIGTERM only after SIGCONT
+}
