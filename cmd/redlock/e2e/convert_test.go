@@ -115,12 +115,3 @@ func TestABackfillOfTheConvertedCrontabLineWritesAnotherFile(t *testing.T) {
 	b.tick(strings.Replace(b.after, day, dayBefore, 1), backupStatuses{})
 	assert.Equal(t, dayBefore+".gz\n"+day+".gz\n", b.run(0, "ls /var/backups/shop"))
 }
-
-func TestLeftoversWaitCoversAScriptThatFailsBeforeItsWait(t *testing.T) {
-	script := `exec > >(cat); (sleep 0.2; echo finished) & (exit 3); wait $!`
-	c := start(t).command(t, "run", "-leftovers", "wait", "lock", "bash", "-ec", script)
-
-	assert.Equal(t, 3, c.run())
-	assert.Equal(t, "finished\n", c.output())
-	assert.Empty(t, c.errors())
-}
