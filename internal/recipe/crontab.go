@@ -10,41 +10,54 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A Crontab is a user's crontab. In the manual, jobs start every hour or every five minutes, and
-// monitors every minute.
+// EnvFile is the name of the example for /etc/redlock/env.
+const EnvFile = "examples/deploy/env"
+
+// LoadEnv starts the command of every crontab entry.
+const LoadEnv = ". /etc/redlock/env && "
+
+// Variables returns the variables of redlock that [EnvFile] exports, as "KEY=value".
+func Variables(t *testing.T) []string {
+	t.Helper()
+	var variables []string
+	for _, line := range Lines(File(t, EnvFile)) {
+		if strings.HasPrefix(line, "export REDLOCK_") {
+			variables = append(variables, strings.TrimPrefix(line, "export "))
+		}
+	}
+	require.NotEmpty(t, variables, "%s exports no variables", EnvFile)
+	return variables
+}
+
+// A Crontab has the commands of a user's crontab, each without [LoadEnv]. In the manual, jobs start
+// every hour or every five minutes, and monitors every minute.
 type Crontab struct {
-	Env              []string // as "KEY=value"
 	Hourly           []string // shell commands for the start of every hour
 	EveryFiveMinutes []string // shell commands for every fifth minute
 	Minutely         []string // shell commands for every minute
 }
 
-var (
-	assignment = regexp.MustCompile(`^\w+=`)
-	// Cron ends the command at a percent sign, unless a backslash precedes it.
-	barePercent = regexp.MustCompile(`[^\\]%`)
-)
+// Cron ends the command at a percent sign, unless a backslash precedes it.
+var barePercent = regexp.MustCompile(`[^\\]%`)
 
-// ParseCrontab returns the variables and commands of a crontab. It fails the test if an entry
-// restricts the hours or the days, which no recipe may do.
+// ParseCrontab returns the commands of a crontab. It fails the test if an entry restricts the hours or
+// the days, or lacks [LoadEnv]. It also rejects variable lines, because they change the user's other
+// entries, and BusyBox's crond ignores them.
 func ParseCrontab(t *testing.T, text string) Crontab {
 	t.Helper()
 	var c Crontab
 	for _, line := range Lines(text) {
-		if assignment.MatchString(line) {
-			c.Env = append(c.Env, line)
-			continue
-		}
 		require.NotRegexp(t, barePercent, line)
 		line = strings.ReplaceAll(line, `\%`, "%")
-		if command, ok := strings.CutPrefix(line, "0 * * * * "); ok {
+
+		if command, ok := strings.CutPrefix(line, "0 * * * * "+LoadEnv); ok {
 			c.Hourly = append(c.Hourly, command)
-		} else if command, ok := strings.CutPrefix(line, "*/5 * * * * "); ok {
+		} else if command, ok := strings.CutPrefix(line, "*/5 * * * * "+LoadEnv); ok {
 			c.EveryFiveMinutes = append(c.EveryFiveMinutes, command)
-		} else if command, ok := strings.CutPrefix(line, "* * * * * "); ok {
+		} else if command, ok := strings.CutPrefix(line, "* * * * * "+LoadEnv); ok {
 			c.Minutely = append(c.Minutely, command)
 		} else {
-			require.FailNow(t, "an entry does not run every 1, 5 or 60 minutes", line)
+			require.FailNow(t, "a line does not load the variables every 1, 5 or 60 minutes", line)
 		}
 	}
 	return c
@@ -56,7 +69,7 @@ const SchedulesPage = "docs/schedules.md"
 // scheduleHeading matches the heading of a section that has a code block.
 var scheduleHeading = regexp.MustCompile("(?m)^## (.*)\n(?:[^#\n].*\n|\n)*?```")
 
-// CommonSchedules returns all entries of [SchedulesPage], with the variables that they need.
+// CommonSchedules returns all entries of [SchedulesPage].
 func CommonSchedules(t *testing.T) Crontab {
 	t.Helper()
 	var headings []string
@@ -74,8 +87,5 @@ func Schedules(t *testing.T, headings ...string) Crontab {
 	for _, heading := range headings {
 		code.WriteString(Code(t, SchedulesPage, heading))
 	}
-
-	c := ParseCrontab(t, code.String())
-	c.Env = ParseCrontab(t, Code(t, SchedulesPage, "Common schedules")).Env
-	return c
+	return ParseCrontab(t, code.String())
 }

@@ -37,20 +37,29 @@ func isRoot(directory string) bool {
 // Code returns the concatenated code blocks between a heading of a Markdown page and the next heading.
 func Code(t *testing.T, page, heading string) string {
 	t.Helper()
-	var code strings.Builder
+	return strings.Join(Blocks(t, page, heading), "")
+}
+
+// Blocks is like [Code], but returns each code block separately.
+func Blocks(t *testing.T, page, heading string) []string {
+	t.Helper()
+	var blocks []string
 	var inSection, inBlock bool
 	for line := range strings.Lines(File(t, page)) {
 		switch {
 		case strings.HasPrefix(line, "```"):
 			inBlock = !inBlock
+			if inBlock && inSection {
+				blocks = append(blocks, "")
+			}
 		case inBlock && inSection:
-			code.WriteString(line)
+			blocks[len(blocks)-1] += line
 		case !inBlock && strings.HasPrefix(line, "#"):
 			inSection = strings.Trim(line, "# \n") == heading
 		}
 	}
-	require.NotEmpty(t, code.String(), "%s has no code under the heading %q", page, heading)
-	return code.String()
+	require.NotEmpty(t, blocks, "%s has no code under the heading %q", page, heading)
+	return blocks
 }
 
 // Lines returns the lines of a configuration file that are neither empty nor comments.

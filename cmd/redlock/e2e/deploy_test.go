@@ -198,7 +198,7 @@ func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
 		file, pattern string
 		args          []string
 	}{
-		{"crontab", `REDLOCK_RESTART_GUARD=(.*)`, all["cron"].args},
+		{"env", `export REDLOCK_RESTART_GUARD=(.*)`, all["cron"].args},
 		{"settle.service", `Environment=.*REDLOCK_RESTART_GUARD=(\S*)`, all["systemd"].args},
 		{"cronjob.yaml", `- name: REDLOCK_RESTART_GUARD.*\n *value: (.*)`, all["kubernetes"].args},
 		{"Dockerfile", `ENV REDLOCK_RESTART_GUARD=(.*)`, regexp.MustCompile(`[^", ]+`).FindAllString(setting(t, "Dockerfile", `CMD \[(.*)\]`), -1)},
@@ -228,9 +228,7 @@ func TestUnitsOfSystemd(t *testing.T) {
 
 // The runbook's commands must see the same nodes and keys as the units, and with the same permissions.
 func TestTheUnitsHaveTheUserOfTheManualAndTheVariablesOfTheCrontab(t *testing.T) {
-	variables := slices.DeleteFunc(recipe.ParseCrontab(t, read(t, deploy+"crontab")).Env, func(v string) bool {
-		return strings.HasPrefix(v, "PATH=")
-	})
+	variables := recipe.Variables(t)
 	createUser := recipe.Lines(recipe.Code(t, oncePage, "From systemd"))[0]
 
 	for _, unit := range []string{"settle.service", "status.service"} {

@@ -23,7 +23,7 @@ type host struct {
 	*testing.T
 	masters fleet
 	root    string
-	env     []string // the variables of the manual's crontab
+	env     []string // the variables of a shell in which the user runs the manual's commands
 }
 
 // startHost returns a host whose nodes stop when the test ends. oldNew lists replacements to make in
@@ -49,8 +49,11 @@ func startHost(t *testing.T, oldNew ...string) *host {
 		h.write("/opt/"+name+"/run", "#!/bin/sh\necho "+name+" ${1:-$REDLOCK_PERIOD}")
 	}
 
-	for _, variable := range recipe.CommonSchedules(t).Env {
-		if !strings.HasPrefix(variable, "REDLOCK_RESTART_GUARD=") { // the nodes have only just started
+	const restartGuard = "REDLOCK_RESTART_GUARD=30s" // left out, because the nodes have only just started
+	h.write("/etc/redlock/env", h.relocate(strings.Replace(recipe.File(t, recipe.EnvFile), "export "+restartGuard, "", 1)))
+	h.env = []string{h.relocate("PATH=/usr/local/bin:/usr/bin:/bin")}
+	for _, variable := range recipe.Variables(t) {
+		if variable != restartGuard {
 			h.env = append(h.env, h.relocate(variable))
 		}
 	}

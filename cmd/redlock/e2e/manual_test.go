@@ -34,7 +34,7 @@ func typed(t *testing.T, transcript string) string {
 func (h *host) runCrontab(crontab recipe.Crontab) (metrics string) {
 	h.Helper()
 	for _, command := range slices.Concat(crontab.Hourly, crontab.EveryFiveMinutes, crontab.Minutely) {
-		assert.Empty(h, h.run(0, command), "cron would mail this")
+		assert.Empty(h, h.run(0, "unset REDLOCK_NODES_FILE REDLOCK_PREFIX; "+recipe.LoadEnv+command), "cron would mail this")
 	}
 	files, err := filepath.Glob(h.relocate("/var/lib/prometheus/node-exporter/*.prom"))
 	require.NoError(h, err)
@@ -46,13 +46,23 @@ func (h *host) runCrontab(crontab recipe.Crontab) (metrics string) {
 
 var healthyJob = regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\} 1$`)
 
+// fromCron returns the two code blocks of "From cron".
+func fromCron(t *testing.T) (variables, crontab string) {
+	t.Helper()
+	blocks := recipe.Blocks(t, oncePage, "From cron")
+	require.Len(t, blocks, 2)
+	return blocks[0], blocks[1]
+}
+
 func TestTheManualShowsTheCrontabOfTheExamples(t *testing.T) {
 	crontab := read(t, deploy+"crontab")
 	monitor := recipe.Lines(recipe.Code(t, oncePage, "Get alerted"))
 	grantAccess, entries := monitor[0], monitor[1:]
 	assert.Contains(t, crontab, grantAccess)
-	assert.Equal(t, recipe.Lines(crontab), append(recipe.Lines(recipe.Code(t, oncePage, "From cron")), entries...))
-	assert.Equal(t, recipe.ParseCrontab(t, crontab).Env, recipe.CommonSchedules(t).Env)
+
+	variables, job := fromCron(t)
+	assert.Equal(t, recipe.Lines(recipe.File(t, recipe.EnvFile)), recipe.Lines(variables))
+	assert.Equal(t, recipe.Lines(crontab), append(recipe.Lines(job), entries...))
 }
 
 func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
@@ -91,7 +101,8 @@ func TestTheBackfillWorksWithoutTheVariablesOfTheCrontab(t *testing.T) {
 func TestTheRunbookLeadsToTheCauseOfAFailedJob(t *testing.T) {
 	h := startHost(t)
 	h.write("/opt/settle/run", "#!/bin/sh\necho the disk is full; exit 3")
-	h.runCrontab(recipe.ParseCrontab(t, recipe.Code(t, oncePage, "From cron")))
+	_, crontab := fromCron(t)
+	h.runCrontab(recipe.ParseCrontab(t, crontab))
 
 	assert.Regexp(t, `failed +1 +\S+:\d+ `, h.run(1, typed(t, recipe.Code(t, runbook, "The job failed"))))
 	assert.Regexp(t, `^the disk is full\n.*the job failed.* status=3\n$`, h.journal("settle"))
@@ -99,7 +110,8 @@ func TestTheRunbookLeadsToTheCauseOfAFailedJob(t *testing.T) {
 
 func TestTheRunbooksSkipKeepsAJobFromRunningOnEmptyNodes(t *testing.T) {
 	h := startHost(t)
-	job := entriesOf(t, recipe.ParseCrontab(t, recipe.Code(t, oncePage, "From cron")))[0]
+	_, crontab := fromCron(t)
+	job := entriesOf(t, recipe.ParseCrontab(t, crontab))[0]
 	day := job.period[:len(time.DateOnly)]
 
 	skip := strings.Replace(recipe.Code(t, runbook, "A node that restarts"), "2026-06-30", day, 1)

@@ -79,9 +79,9 @@ func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *install
 	for _, command := range crontab.Minutely {
 		in.monitors = append(in.monitors, recipe.Args(t, "sh", command))
 	}
-	for _, variable := range crontab.Env {
+	for _, variable := range recipe.Variables(t) {
 		name, value, _ := strings.Cut(variable, "=")
-		if name != "PATH" && name != "REDLOCK_NODES_FILE" {
+		if name != "REDLOCK_NODES_FILE" {
 			t.Setenv(name, value)
 		}
 	}

@@ -217,7 +217,7 @@ func TestSharedLocksWorkBesideLinesWithTheOppositeOrder(t *testing.T) {
 	crontab := recipe.Schedules(t, "No overlap")
 	for _, job := range []string{"import", "vacuum"} {
 		crontab.Hourly = append(crontab.Hourly, fmt.Sprintf(
-			"redlock once -period day -tz Europe/Berlin -offset 1h -wait 55m -timeout 4h -fail-interrupted %s "+
+			"redlock once -period day -tz Europe/Berlin -offset 1h -wait 55m -timeout 4h %s "+
 				"redlock run -wait forever -fail-interrupted database /opt/%[1]s/run", job))
 	}
 
