@@ -12,6 +12,8 @@ FROM $BASE
 # which rediss:// needs, and every host must compute periods from the same time zone data.
 COPY --from=redlock / /
 COPY run /opt/settle/run
+# The prefix must be the same on every client. The ACL of redis.conf needs this one.
+ENV REDLOCK_PREFIX=locks:
 # At least the longest -ttl of any client (default 30s).
 ENV REDLOCK_RESTART_GUARD=30s
 # A numeric user lets Kubernetes verify runAsNonRoot.

@@ -39,6 +39,8 @@ spec:
           args:
             - while true; do redlock status -q -period day -tz UTC -offset 2h -within 3h -metrics-file /metrics/redlock-status.prom settle; sleep 60; done
           env:
+            - name: REDLOCK_PREFIX # must be the same on every client
+              value: "locks:"
             - name: REDLOCK_NODES # see masters.yaml
               valueFrom:
                 secretKeyRef: {name: redlock, key: nodes}

@@ -6,13 +6,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
-// A workloadSpec has the security settings and mounts of a StatefulSet, Deployment, Job or CronJob.
+// A workloadSpec has the security settings, variables and mounts of a StatefulSet, Deployment, Job or CronJob.
 type workloadSpec struct {
 	Job      *struct{ Spec workloadSpec } `yaml:"jobTemplate"`
 	Template struct {
@@ -23,6 +27,7 @@ type workloadSpec struct {
 			} `yaml:"securityContext"`
 			Containers []struct {
 				Args   []string
+				Env    []struct{ Name, Value string }
 				Mounts []struct {
 					Name string
 					Path string `yaml:"mountPath"`
@@ -93,4 +98,60 @@ func TestKubernetesExporterReadsTheVolumeThatStatusWrites(t *testing.T) {
 	directory := path.Dir(args[slices.Index(args, "-metrics-file")+1])
 	assert.Equal(t, directory, status.Mounts[0].Path)
 	assert.Contains(t, exporter.Args, "--collector.textfile.directory="+directory)
+}
+
+// prefixOf returns REDLOCK_PREFIX of the first container in a manifest.
+func prefixOf(t *testing.T, file string) string {
+	t.Helper()
+	for _, variable := range readWorkload(t, file).Template.Spec.Containers[0].Env {
+		if variable.Name == "REDLOCK_PREFIX" {
+			return variable.Value
+		}
+	}
+	return ""
+}
+
+func TestKubernetesAndTheImageHaveThePrefixOfTheCrontab(t *testing.T) {
+	want := setting(t, "env", `export REDLOCK_PREFIX=(.+)`)
+	assert.Equal(t, want, prefixOf(t, "cronjob.yaml"))
+	assert.Equal(t, want, prefixOf(t, "status.yaml"))
+	assert.Equal(t, want, setting(t, "Dockerfile", `ENV REDLOCK_PREFIX=(.*)`))
+}
+
+func TestKubernetesAndCronShareAJobOnTheMastersOfTheManifest(t *testing.T) {
+	masters := fleet(process.Nodes(t, 3, readMasterContainer(t).config()))
+	day := recentMonday().Format(time.DateOnly)
+	settle := func(scheduler, prefix string) string {
+		args := schedulers(t)[scheduler].args
+		flags := args[1 : len(args)-1]
+		c := masters.asLockUser(t, slices.Concat([]string{"once", "-prefix", prefix, "-for", day}, flags, []string{deploy + "run"})...)
+
+		assert.Zero(t, c.run())
+		return c.output()
+	}
+
+	assert.Equal(t, "settling "+day+"\n", settle("kubernetes", prefixOf(t, "cronjob.yaml")))
+	assert.Empty(t, settle("cron", setting(t, "env", `export REDLOCK_PREFIX=(.+)`)))
+}
+
+// The stand-in for kubectl logs the arguments of exec, as the API server does, and runs that command.
+// As in a cluster, the command gets standard input only with -i, and none of the caller's variables.
+func TestKubernetesDoctorGetsItsPasswordOutsideTheAuditLog(t *testing.T) {
+	h := &host{T: t, root: t.TempDir()}
+	h.env = []string{h.relocate("PATH=/usr/local/bin:/usr/bin:/bin")}
+	auditLog := h.write("/audit.log", "")
+	h.write("/usr/local/bin/openssl", "#!/bin/sh\necho secret")
+	h.write("/usr/local/bin/redlock", "#!/bin/sh\necho $1 as $REDLOCK_DOCTOR_USER")
+	h.write("/usr/local/bin/kubectl", `#!/bin/sh
+		test "$1" = exec || exit 0
+		echo "$@" >>`+auditLog+`
+		test "$2" = -i || exec </dev/null
+		until test "$1" = --; do shift; done
+		shift
+		exec env -i PATH="$PATH" "$@"`)
+
+	said := h.run(0, recipe.Blocks(t, oncePage, "From Kubernetes")[0])
+
+	assert.Equal(t, "doctor as :secret\n", said)
+	assert.NotContains(t, read(t, auditLog), "secret")
 }
