@@ -22,7 +22,7 @@ func Variables(t *testing.T) []string {
 	var variables []string
 	for _, line := range Lines(File(t, EnvFile)) {
 		if strings.HasPrefix(line, "export REDLOCK_") {
-			variables = append(variables, strings.TrimPrefix(line, "export "))
+			variables = append(variables, strings.Fields(line)[1])
 		}
 	}
 	require.NotEmpty(t, variables, "%s exports no variables", EnvFile)

@@ -172,6 +172,15 @@ func TestTheConvertedCrontabLineNeedsNoVariableLines(t *testing.T) {
 	}
 }
 
+// The comment at the end of each line keeps the carriage return out of the value.
+func TestTheFileOfVariablesWorksWithWindowsLineEndings(t *testing.T) {
+	b := startBackup(t)
+	b.install("/etc/redlock/env", strings.ReplaceAll(read(t, b.relocate("/etc/redlock/env")), "\n", "\r\n"))
+
+	b.convert()
+	b.assertRuns(b.nextRun, backupStatuses{})
+}
+
 // Cron's mail is the only report that is left if the line cannot load its variables.
 func TestTheConvertedCrontabLineReportsAMissingFileOfVariables(t *testing.T) {
 	b := startBackup(t)

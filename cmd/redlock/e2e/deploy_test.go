@@ -198,7 +198,7 @@ func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
 		file, pattern string
 		args          []string
 	}{
-		{"env", `export REDLOCK_RESTART_GUARD=(.*)`, all["cron"].args},
+		{"env", `export REDLOCK_RESTART_GUARD=(\S*)`, all["cron"].args},
 		{"settle.service", `Environment=.*REDLOCK_RESTART_GUARD=(\S*)`, all["systemd"].args},
 		{"cronjob.yaml", `- name: REDLOCK_RESTART_GUARD.*\n *value: (.*)`, all["kubernetes"].args},
 		{"Dockerfile", `ENV REDLOCK_RESTART_GUARD=(.*)`, regexp.MustCompile(`[^", ]+`).FindAllString(setting(t, "Dockerfile", `CMD \[(.*)\]`), -1)},

@@ -112,7 +112,7 @@ func prefixOf(t *testing.T, file string) string {
 }
 
 func TestKubernetesAndTheImageHaveThePrefixOfTheCrontab(t *testing.T) {
-	want := setting(t, "env", `export REDLOCK_PREFIX=(.+)`)
+	want := setting(t, "env", `export REDLOCK_PREFIX=(\S+)`)
 	assert.Equal(t, want, prefixOf(t, "cronjob.yaml"))
 	assert.Equal(t, want, prefixOf(t, "status.yaml"))
 	assert.Equal(t, want, setting(t, "Dockerfile", `ENV REDLOCK_PREFIX=(.*)`))
@@ -131,7 +131,7 @@ func TestKubernetesAndCronShareAJobOnTheMastersOfTheManifest(t *testing.T) {
 	}
 
 	assert.Equal(t, "settling "+day+"\n", settle("kubernetes", prefixOf(t, "cronjob.yaml")))
-	assert.Empty(t, settle("cron", setting(t, "env", `export REDLOCK_PREFIX=(.+)`)))
+	assert.Empty(t, settle("cron", setting(t, "env", `export REDLOCK_PREFIX=(\S+)`)))
 }
 
 // The stand-in for kubectl logs the arguments of exec, as the API server does, and runs that command.
