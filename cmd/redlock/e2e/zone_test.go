@@ -19,7 +19,9 @@ func TestALongPeriodNeedsAZoneOnAHostOutsideUTC(t *testing.T) {
 		{env: "TZ=Asia/Tokyo REDLOCK_TZ=", flags: "-period day", offers: "Asia/Tokyo"},
 		{env: "TZ=Europe/London", flags: "-period day", offers: "Europe/London"},       // UTC in winter
 		{env: "TZ=:Atlantic/Azores", flags: "-period week", offers: "Atlantic/Azores"}, // UTC in summer
+		{env: "TZ=JST-9", flags: "-period day", offers: "with an IANA name .*"},
 
+		{env: "TZ=UTC0", flags: "-period day"},
 		{env: "TZ=UTC", flags: "-period day"},
 		{env: "TZ=Atlantic/Reykjavik", flags: "-period day"},
 		{env: "TZ=Asia/Tokyo", flags: "-period hour"},

@@ -16,7 +16,7 @@ import (
 // would be no safe default either, because hosts can differ.
 func RequireZone(command *cli.Command, c period.Calendar) error {
 	startIsChosen := command.IsSet("tz") || command.IsSet("offset")
-	if startIsChosen || c.Length.Shortest() <= time.Hour || followsUTC(time.Now()) {
+	if startIsChosen || c.Length.Shortest() <= time.Hour || followsUTC() {
 		return nil
 	}
 
@@ -28,10 +28,15 @@ func RequireZone(command *cli.Command, c period.Calendar) error {
 		"with the same value on every host and monitor: add -tz UTC, or for local time %s", local)
 }
 
-// followsUTC reports whether the zone of t agrees with UTC throughout the next year.
-func followsUTC(t time.Time) bool {
+// followsUTC reports whether the local time zone agrees with UTC throughout the next year.
+func followsUTC() bool {
+	// Package time reads a POSIX rule, such as TZ=JST-9, as UTC.
+	if time.Local.String() == "UTC" && strings.ContainsAny(os.Getenv("TZ"), "123456789") {
+		return false
+	}
+
 	for months := range 12 {
-		if _, offset := t.AddDate(0, months, 0).Zone(); offset != 0 {
+		if _, offset := time.Now().AddDate(0, months, 0).Zone(); offset != 0 {
 			return false
 		}
 	}
@@ -48,6 +53,6 @@ func hostZone() (name string, ok bool) {
 		name = inDatabase
 	}
 
-	_, err := parseZone(name)
-	return name, err == nil
+	zone, err := parseZone(name)
+	return name, err == nil && zone != time.UTC
 }
