@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -39,7 +40,7 @@ func TestTheWorkOfAFailedScriptEndsUnderTheLock(t *testing.T) {
 	masters := start(t)
 	fail := filepath.Join(t.TempDir(), "fail")
 	script := []string{"sh", "-ec", `"$@" & until [ -e "$0" ]; do sleep 0.01; done; false; wait`, fail}
-	job := append(script, role(t, "hold", masters.addresses())...)
+	job := slices.Concat(script, role(t, "hold", masters.addresses()))
 	c := masters.command(t, runWithShortGrace("lock", job...)...).start()
 	c.awaitJob(t)
 
@@ -101,6 +102,7 @@ func TestADaemonSurvivesAFailureThatLeavesOtherWork(t *testing.T) {
 	script := startDaemon + `; trap '' TERM; sleep 600 & exit 1`
 	c := masters.command(t, runWithShortGrace("lock", "sh", "-c", script)...).start()
 	c.awaitLog(lingers)
+	assert.Regexp(t, `(?s)sent SIGTERM.*`+lingers, c.errors())
 	daemon := c.firstPid()
 
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGHUP))

@@ -27,11 +27,12 @@ func TestNoArgumentOfAJobIsReported(t *testing.T) {
 		leaves bool
 		logs   string
 	}{
-		"a process is left":     {args: leave(worker, "true"), leaves: true, logs: "command=sh\n"},
-		"it has renamed itself": {args: leave(`printf 'dump %s' $0 >/proc/self/comm; `+worker, "true"), leaves: true, logs: "command=dump\n"},
-		"it is stopped":         {args: leave(worker, "false"), status: 1, logs: "command=sh\n"},
-		"the job is one word":   {args: []string{"lock", "mysqldump -pSECRET"}, status: 127, logs: "mysqldump"},
-		"the name is missing":   {args: []string{"mysqldump", "-pSECRET"}, status: 64, logs: "mysqldump"},
+		"a process is left":      {args: leave(worker, "true"), leaves: true, logs: "command=sh\n"},
+		"it has renamed itself":  {args: leave(`printf 'dump:%s' $0 >/proc/self/comm; `+worker, "true"), leaves: true, logs: "command=dump\n"},
+		"it is stopped":          {args: leave(worker, "false"), status: 1, logs: "command=sh\n"},
+		"the job is one word":    {args: []string{"lock", "mysqldump -pSECRET"}, status: 127, logs: "mysqldump"},
+		"a variable comes first": {args: []string{"lock", "PGPASSWORD=SECRET", "pg_dump"}, status: 127, logs: "with env"},
+		"the name is missing":    {args: []string{"mysqldump", "-pSECRET"}, status: 64, logs: "mysqldump"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			masters := start(t)
@@ -53,18 +54,25 @@ func TestNoArgumentOfAJobIsReported(t *testing.T) {
 	}
 }
 
-func TestTheUmaskAppliesToTheResultButNotToTheMetrics(t *testing.T) {
-	result, metrics := filepath.Join(t.TempDir(), "result"), filepath.Join(t.TempDir(), "metrics")
+func TestTheResultFileStaysPrivateAndTheMetricsFilePublic(t *testing.T) {
 	masters := start(t)
-	for umask, want := range map[string]os.FileMode{"077": 0o600, "022": 0o644} {
-		c := masters.command(t, "run", "-result", result, "-metrics-file", metrics, "lock", "true")
-		c.under("sh", "-c", `umask $0; exec "$@"`, umask)
-		require.Zero(t, c.run())
+	for _, c := range []struct {
+		umask, result string
+		want          os.FileMode
+	}{
+		{umask: "022", result: filepath.Join(t.TempDir(), "new"), want: 0o644},
+		{umask: "077", result: filepath.Join(t.TempDir(), "new"), want: 0o600},
+		{umask: "022", result: writeFile(t, "a private file"), want: 0o600},
+	} {
+		metrics := writeFile(t, "")
+		job := masters.command(t, "run", "-result", c.result, "-metrics-file", metrics, "lock", "true")
+		job.under("sh", "-c", `umask $0; exec "$@"`, c.umask)
+		require.Zero(t, job.run())
 
-		for file, mode := range map[string]os.FileMode{result: want, metrics: 0o644} {
+		for file, mode := range map[string]os.FileMode{c.result: c.want, metrics: 0o644} {
 			info, err := os.Stat(file)
 			require.NoError(t, err)
-			assert.Equal(t, mode, info.Mode(), "%s with umask %s", file, umask)
+			assert.Equal(t, mode, info.Mode(), "%s with umask %s", file, c.umask)
 		}
 	}
 }

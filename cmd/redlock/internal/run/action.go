@@ -67,13 +67,14 @@ func (v *invocation) report(err error) {
 	v.logFailure()
 	if o.Interrupted != "" && o.ChildExit != nil && *o.ChildExit == 0 {
 		text := "the job was interrupted but exited 0, which counts as success; see -fail-interrupted"
-		if err != nil {
+		switch {
+		case v.failInterrupted:
+			text = "the job exited 0 after it was interrupted, and counts as failed"
+		case err != nil:
 			text = "the job exited 0 after it was interrupted, and may be incomplete"
 		}
 		v.log.Warn(text, "lock", v.name, "signal", o.Interrupted)
 	}
-	v.logProcesses("sent SIGTERM to a process that outlived the job", o.terminated)
-	v.logProcesses("sent SIGKILL to a process that outlived the job", o.killed)
 	v.logProcesses("a process of the job is still running without the lock", o.Leftovers)
 
 	if v.result != "" {

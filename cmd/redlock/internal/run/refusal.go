@@ -40,10 +40,10 @@ func (v *invocation) held(ctx context.Context, err error, otherWork bool) error 
 
 	var failed *redlock.QuorumError
 	switch {
-	case blockedForGood:
-		return exit.Errorf(v.notRunStatus(), "the job did not run, because the key %q is not a lock and never expires", v.masters.Prefix+v.name)
 	case otherWork:
 		return exit.Errorf(v.notRunStatus(), "the job did not run for period %s; retry with -for %[1]s: %w", v.periodID(), err)
+	case blockedForGood:
+		return exit.Errorf(v.notRunStatus(), "the job did not run, because the key %q is not a lock and never expires", v.masters.Prefix+v.name)
 	case !errors.Is(err, redlock.ErrHeld):
 		return exit.Errorf(v.notRunStatus(), "the job did not run, and no other host got the lock; add -wait: %w", err)
 	case errors.As(err, &failed) && failed.Unconfirmed:

@@ -87,7 +87,7 @@ func (r *run) handleAuto(now time.Duration, all []Process) bool {
 		// A log filter may be writing a failure's last lines, or a child may be cleaning up after Ctrl-C.
 	default:
 		r.terminate(work)
-		r.result.Terminated = work
+		r.notices <- Notice{Terminated, work}
 		r.auto.terminated = true
 		r.auto.since = now
 		r.auto.reported = false
@@ -118,9 +118,7 @@ func (r *run) reportLingering(waited time.Duration, signalled []Process) {
 		return
 	}
 	r.auto.reported = true
-
-	// The write can block while the program is paused, and the deadline must still be enforced.
-	go func() { _ = r.reports.Encode(report{Lingering: signalled}) }()
+	r.notices <- Notice{Lingering, signalled}
 }
 
 // wasKilled reports whether a signal ended a process or its child. A shell exits with 128 + n if

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -124,6 +125,9 @@ type status struct {
 	hidden  bool // /proc does not show it
 }
 
+// firstWord matches the program in a process name. Some programs append their arguments to that name.
+var firstWord = regexp.MustCompile(`[\pL\d._+-]+`)
+
 // readStatus reads /proc/PID/stat. It returns false if the process is gone or hidden.
 func readStatus(pid int) (status, bool) {
 	// The format is "PID (NAME) STATE PARENT GROUP SESSION ...", and NAME can contain any character.
@@ -139,8 +143,7 @@ func readStatus(pid int) (status, bool) {
 		return n
 	}
 
-	// Some programs copy their command line into their name.
-	program, _, _ := strings.Cut(string(stat[nameStart:nameEnd]), " ")
+	program := firstWord.FindString(string(stat[nameStart:nameEnd]))
 	p := status{threads: number(threadsField)}
 	p.Process = Process{Pid: pid, Program: program, parent: number(parentField), group: number(groupField), session: number(sessionField)}
 

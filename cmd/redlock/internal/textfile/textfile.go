@@ -16,13 +16,16 @@ import (
 // maxSize limits a file that Update reads. It holds the metrics of about 50,000 lock names.
 const maxSize = 32 << 20
 
+const worldReadable fs.FileMode = 0o644
+
 var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFFD")
 
 // Label escapes the value of a metric's label.
 func Label(value string) string { return escaper.Replace(strings.ToValidUTF8(value, "\uFFFD")) }
 
-// Write atomically replaces the named file with a file that has the given content, and mode 0644 before
-// the umask. If name is a stream, such as /dev/stderr or a pipe, Write appends to it instead.
+// Write atomically replaces the named file with a file that has the given content. Its mode is 0644,
+// limited by the umask and by the old file's mode. If name is a stream, such as /dev/stderr or a pipe,
+// Write appends to it instead.
 func Write(name, content string) error { return write(name, content, false) }
 
 // Publish is like [Write], but the file is world-readable whatever the umask, because node_exporter runs
@@ -46,8 +49,12 @@ func write(name, content string, public bool) error {
 		name = target
 	}
 
+	mode := worldReadable
+	if old, err := os.Stat(name); err == nil {
+		mode &= old.Mode()
+	}
+
 	// os.CreateTemp would ignore the umask, and use mode 0600.
-	const mode = 0o644
 	f, err := os.OpenFile(fmt.Sprint(name, ".", rand.Uint64()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
@@ -56,7 +63,7 @@ func write(name, content string, public bool) error {
 
 	_, err = f.WriteString(content)
 	if public {
-		err = errors.Join(err, f.Chmod(mode))
+		err = errors.Join(err, f.Chmod(worldReadable))
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
