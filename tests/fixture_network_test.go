@@ -39,6 +39,8 @@ type network struct {
 	mu     sync.Mutex
 	random *rand.Rand // guarded by mu
 	active sync.WaitGroup
+
+	listening sync.Mutex // held by dial and closeConnections
 }
 
 // A packet is one command, reply or notification.
@@ -112,7 +114,9 @@ func (n *network) client(t *testing.T, opts *redlock.Options) *redlock.Client {
 }
 
 func (n *network) dial(ctx context.Context, server int) (net.Conn, error) {
+	n.listening.Lock()
 	remote, err := n.servers[server].Dial(ctx)
+	n.listening.Unlock()
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +125,18 @@ func (n *network) dial(ctx context.Context, server int) (net.Conn, error) {
 	n.active.Go(func() { n.forward(local, remote, packet{server: server, conn: number, toServer: true}) })
 	n.active.Go(func() { n.forward(remote, local, packet{server: server, conn: number}) })
 	return conn, nil
+}
+
+// closeConnections closes all connections, as a proxy does. It refuses no dial, which a client would take
+// for an outage.
+func (n *network) closeConnections() {
+	n.listening.Lock()
+	defer n.listening.Unlock()
+
+	for _, server := range n.servers {
+		server.Down()
+		server.Up()
+	}
 }
 
 // forward carries one direction of a connection until either end closes it.

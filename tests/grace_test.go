@@ -431,10 +431,7 @@ func TestAProxyThatClosesHealthyConnectionsDelaysNoHandoff(t *testing.T) {
 
 			for range 4 {
 				time.Sleep(5 * time.Second)
-				for _, server := range n.servers {
-					server.Down()
-					server.Up()
-				}
+				n.closeConnections()
 			}
 			workers.Wait()
 			assert.Less(t, longestGap, 200*ms, "%d nodes", count)
