@@ -37,7 +37,7 @@ func TestNoArgumentOfAJobIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			masters := start(t)
 			result, metrics := filepath.Join(t.TempDir(), "result"), filepath.Join(t.TempDir(), "metrics")
-			flags := []string{"once", "-v", "-period", "day", "-keep-failed", "-grace", "50ms", "-result", result, "-metrics-file", metrics}
+			flags := []string{"once", "-v", "-period", "day", "-skew", "0", "-keep-failed", "-grace", "50ms", "-result", result, "-metrics-file", metrics}
 			job := masters.command(t, slices.Concat(flags, c.args)...)
 
 			assert.Equal(t, c.status, job.run())

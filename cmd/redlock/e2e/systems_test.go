@@ -136,7 +136,8 @@ func TestOnBSDTheLockIsHeldUntilTheProcessGroupHasExited(t *testing.T) {
 		{flags: "-timeout 200ms -grace 50ms", script: "(trap '' TERM; sleep 600) & wait", status: 124},
 		{script: "sleep 600 &", output: "survivor\n"},
 		{flags: "-leftovers warn", script: "sleep 600 & exit 1", status: 1, output: "survivor\n"},
-		{script: "sleep 600 & kill -KILL $PPID; wait", status: 70},
+		// redlock forwards SIGUSR1 only after the guard has reported the job's process ID.
+		{script: "sleep 600 & trap 'kill -KILL $PPID' USR1; signal USR1; wait; wait", status: 70},
 	} {
 		job := bsd.start(t, masters, strings.Fields(c.flags), c.script)
 		assert.Equal(t, c.status, job.end(), "%+v", c)
