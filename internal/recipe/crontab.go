@@ -40,6 +40,14 @@ type Crontab struct {
 // Cron ends the command at a percent sign, unless a backslash precedes it.
 var barePercent = regexp.MustCompile(`[^\\]%`)
 
+// UnescapePercent returns a line of a crontab as cron passes it to the shell. It fails the test if cron
+// would end the command early.
+func UnescapePercent(t *testing.T, line string) string {
+	t.Helper()
+	require.NotRegexp(t, barePercent, line)
+	return strings.ReplaceAll(line, `\%`, "%")
+}
+
 // ParseCrontab returns the commands of a crontab. It fails the test if an entry restricts the hours or
 // the days, or lacks [LoadEnv]. It also rejects variable lines, because they change the user's other
 // entries, and BusyBox's crond ignores them.
@@ -47,9 +55,7 @@ func ParseCrontab(t *testing.T, text string) Crontab {
 	t.Helper()
 	var c Crontab
 	for _, line := range Lines(text) {
-		require.NotRegexp(t, barePercent, line)
-		line = strings.ReplaceAll(line, `\%`, "%")
-
+		line = UnescapePercent(t, line)
 		if command, ok := strings.CutPrefix(line, "0 * * * * "+LoadEnv); ok {
 			c.Hourly = append(c.Hourly, command)
 		} else if command, ok := strings.CutPrefix(line, "*/5 * * * * "+LoadEnv); ok {

@@ -160,8 +160,7 @@ func (c *cron) tick(local time.Time, hosts int) {
 // start starts the command of an entry as the user, with the crontab's variables.
 func (c *cron) start(command string, variables map[string]string) *call {
 	c.Helper()
-	require.NotRegexp(c, `[^\\]%`, command, "cron would end the command here")
-	shell := c.shell(strings.ReplaceAll(command, `\%`, "%"))
+	shell := c.shell(recipe.UnescapePercent(c.T, command))
 	shell.cmd.Args[1] = "-c" // without -e
 	shell.cmd.Dir = c.root
 	shell.cmd.SysProcAttr = &syscall.SysProcAttr{Credential: c.user}

@@ -121,12 +121,12 @@ func TestALogFilterWritesTheLastLineOfAFailure(t *testing.T) {
 }
 
 // restartsAService is a job whose TERM trap starts a daemon.
-const restartsAService = `restart() { ` + startDaemon + `; exit 1; }; trap restart TERM; : >"$0"; while :; do sleep 0.01; done`
+const restartsAService = `restart() { ` + startDaemon + `; exit 1; }; trap restart TERM; echo >"$0"; while :; do sleep 0.01; done`
 
 func TestAServiceThatATrapRestartsIsNamedWhenItIsStopped(t *testing.T) {
 	ready := filepath.Join(t.TempDir(), "ready")
 	c := start(t).command(t, "run", "lock", "sh", "-c", restartsAService, ready).start()
-	eventually(t, "the job runs", func() bool { _, err := os.Stat(ready); return err == nil })
+	eventually(t, "the job runs", func() bool { return fileSize(ready) > 0 })
 
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 

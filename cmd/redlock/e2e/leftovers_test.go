@@ -281,13 +281,10 @@ func TestADaemonSurvivesUnlessASignalEndsTheJob(t *testing.T) {
 			assert.Equal(t, c.status, job.run())
 			masters.assertReleased(t)
 
-			daemon := strings.TrimSpace(job.output())
+			daemon := job.firstPid()
 			require.Equal(t, c.survives, !hasEnded(daemon))
 			if c.survives {
 				assert.Contains(t, job.errors(), `still running without the lock" lock=lock pid=`+daemon)
-				pid, err := strconv.Atoi(daemon)
-				require.NoError(t, err)
-				require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
 			}
 		})
 	}

@@ -77,12 +77,12 @@ func (r *run) handleAuto(now time.Duration, all []Process) bool {
 	}
 
 	waited := now - r.auto.since
-	switch targets := r.signalTargets(all); {
+	switch members := r.members(all); {
 	case r.auto.terminated:
-		r.reportLingering(waited, targets)
-	case r.terminating && len(targets) > 0:
+		r.reportLingering(waited, work)
+	case r.terminating && len(members) > 0:
 		// The group has got the forwarded signal, and may be stopping its children in order.
-		r.reportLingering(waited, targets)
+		r.reportLingering(waited, members)
 	case !r.terminating && waited < r.Grace:
 		// A log filter may be writing a failure's last lines, or a child may be cleaning up after Ctrl-C.
 	default:
@@ -114,7 +114,7 @@ func (r *run) work(all []Process) []Process {
 
 // reportLingering tells the program once which processes have outlasted a signal by the grace period.
 func (r *run) reportLingering(waited time.Duration, signalled []Process) {
-	if waited < r.Grace || r.auto.reported || len(signalled) == 0 {
+	if waited < r.Grace || r.auto.reported {
 		return
 	}
 	r.auto.reported = true
