@@ -63,7 +63,7 @@ func ParseCrontab(t *testing.T, text string) Crontab {
 		} else if command, ok := strings.CutPrefix(line, "* * * * * "+LoadEnv); ok {
 			c.Minutely = append(c.Minutely, command)
 		} else {
-			require.FailNow(t, "a line does not load the variables every 1, 5 or 60 minutes", line)
+			require.FailNow(t, "a line does not run every 1, 5 or 60 minutes, or does not load the variables", line)
 		}
 	}
 	return c

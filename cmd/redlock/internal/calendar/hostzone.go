@@ -11,9 +11,9 @@ import (
 	"github.com/quorumlock/redlock/internal/jobs/period"
 )
 
-// RequireZone returns a usage error if the periods of c would follow UTC only by default, while the
-// host's scheduler follows another zone. Two daily runs can then fall into one period. The host's zone
-// would be no safe default either, because hosts can differ.
+// RequireZone returns a usage error if a period of over an hour has neither -tz nor -offset on a host
+// outside UTC. Cron follows the host's zone, so two daily runs could fall into one UTC day. The host's
+// zone is not a safe default either, because hosts can differ.
 func RequireZone(command *cli.Command, c period.Calendar) error {
 	startIsChosen := command.IsSet("tz") || command.IsSet("offset")
 	if startIsChosen || c.Length.Shortest() <= time.Hour || followsUTC() {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// noteAttempt warns a command that waits for the lock about a foreign key, which may never go away.
+// noteAttempt checks once for a foreign key, so that the warning appears at the start of a long wait.
 func (v *invocation) noteAttempt(_ context.Context, i redlock.AttemptInfo) {
 	if hasUnnamedHolder(i.Err) && !v.holderChecked.Swap(true) {
 		go v.warnOfForeignKey(context.Background()) // a trace hook must not block

@@ -40,7 +40,7 @@ func (r *run) handleLeftovers(now time.Duration) bool {
 	}
 
 	all := r.processes()
-	r.scanAt = now + restAfterScan(Now()-now)
+	r.scanAt = now + scanInterval(Now()-now)
 	switch {
 	case slices.ContainsFunc(all, isOrphanedGuard):
 		// A nested redlock has died. Its job is a part of this command, and its guard exits as soon as
@@ -53,10 +53,10 @@ func (r *run) handleLeftovers(now time.Duration) bool {
 	}
 }
 
-// restAfterScan returns how long the guard waits before it lists the processes again, given the duration
-// of the last scan. That limits its share of a CPU, on which it has the highest priority. The rest delays
-// neither the deadline, nor a forwarded signal, nor the guard's exit after the last process.
-func restAfterScan(took time.Duration) time.Duration {
+// scanInterval returns the time until the next scan of the processes, given the duration of the last one.
+// The guard has the highest priority, so it must limit its own CPU use. The interval does not delay the
+// deadline, a forwarded signal, or the guard's exit after the last process.
+func scanInterval(took time.Duration) time.Duration {
 	const factor, longest = 30, 5 * time.Second
 	return min(factor*took, longest)
 }
@@ -101,7 +101,7 @@ func (r *run) wasSignalled() bool {
 }
 
 // work returns the processes among all that may be doing the work of a command that did not succeed.
-// After a signal, that includes other sessions, in which "su -c" runs its command.
+// After a signal, processes in other sessions count too, because "su -c" starts a new session.
 func (r *run) work(all []Process) []Process {
 	if !r.auto.sparesDaemons {
 		return all

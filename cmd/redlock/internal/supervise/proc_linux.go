@@ -44,7 +44,7 @@ func children() []int { return new(scan).ownChildren() }
 
 // A scan is one pass over /proc.
 type scan struct {
-	byParent map[int][]int // the IDs of all visible processes; nil until it is needed
+	byParent map[int][]int // the IDs of all visible processes, by parent; built on first use
 }
 
 func (s *scan) ownChildren() []int { return s.childrenOf(status{Process: Process{Pid: os.Getpid()}}) }
@@ -152,8 +152,8 @@ func readStatus(pid int) (status, bool) {
 	return p, true
 }
 
-// hiddenStatus describes a process without /proc, whose mount option hidepid hides a process that is not
-// dumpable even from its own user. It returns false if the process is gone.
+// hiddenStatus returns what system calls reveal about a process, or false if the process is gone. With the
+// mount option hidepid, /proc hides a process that is not dumpable, even from its own user.
 func hiddenStatus(pid int) (status, bool) {
 	group, err := syscall.Getpgid(pid)
 	p := Process{Pid: pid, Program: unknownProgram, group: group, session: sessionOf(pid)}

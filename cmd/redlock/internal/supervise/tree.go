@@ -37,7 +37,7 @@ func (t *tree) processes() []Process {
 	}
 }
 
-// remains reports whether a process of the command is certainly left, even one that is not listed.
+// remains reports whether a process of the command is known to exist, even if it cannot be listed.
 func (t *tree) remains() bool {
 	if adoptsOrphans {
 		return len(t.unrelated) == 0 && hasChildren()
@@ -46,7 +46,7 @@ func (t *tree) remains() bool {
 }
 
 // groupExists reports whether the command's process group has a member. In a shared group, only the main
-// process counts. A result of false is final, because another process can then get the same ID.
+// process counts. Once false, the result stays false, because the kernel can reuse the ID.
 func (t *tree) groupExists() bool {
 	target := -t.pid
 	if t.shared != 0 {
