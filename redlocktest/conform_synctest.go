@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package redlocktest
 
 import (
@@ -11,7 +9,7 @@ import (
 
 // ConformSynctest is like [Conform], but runs each subtest in its own [testing/synctest]
 // bubble, so the result does not depend on the machine's speed. open is called inside the
-// bubble and must return a node that does no real I/O. It requires Go 1.25.
+// bubble and must return a node that does no real I/O.
 func ConformSynctest(t *testing.T, open func(t *testing.T) node.Node) {
 	for _, r := range rules() {
 		t.Run(r.says, func(t *testing.T) {

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package redlocktest
 
 // Keys returns the number of keys in memory, including expired keys.

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package embedded runs Redis-like nodes inside the process. Each node is a miniredis with
 // in-memory connections, so real clients and scripts run without a Redis server. Nodes also work in
 // a testing/synctest bubble, but must then be used only in that bubble.

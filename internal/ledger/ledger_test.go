@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package ledger_test checks a ledger entry against an exhaustive model of one node.
 package ledger_test
 

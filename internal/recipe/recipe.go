@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package recipe reads configuration and command lines from the manual and the examples, so that
 // tests run what users paste. Its functions fail the test if a recipe is missing.
 package recipe

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package story runs a fixed sequence of lock and node events. Tests use it to compare the logs,
 // metrics and spans of a trace with a golden file.
 package story

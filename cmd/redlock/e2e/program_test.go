@@ -34,13 +34,3 @@ func TestBuiltProgramRunsAJobAndReportsItsVersion(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "redlock version "+info.Main.Version+"\n", string(out))
 }
-
-// An installed command takes its GODEBUG defaults from the root module, not from go.work.
-func TestProgramDoesNotUseTheGODEBUGDefaultsOfGo123(t *testing.T) {
-	list := exec.Command("go", "list", "-find", "-f", "{{.DefaultGODEBUG}}", ".")
-	list.Dir, list.Env = "..", append(os.Environ(), "GOWORK=off")
-	out, err := list.CombinedOutput()
-	require.NoError(t, err, string(out))
-	assert.NotContains(t, string(out), "tlssha1=1")
-	assert.NotContains(t, string(out), "tlsmlkem=0")
-}

@@ -1,4 +1,4 @@
-//go:build linux && go1.25
+//go:build linux
 
 package run
 

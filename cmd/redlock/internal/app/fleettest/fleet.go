@@ -1,4 +1,4 @@
-//go:build go1.25 && unix
+//go:build unix
 
 // Package fleettest runs the command against embedded nodes, so that its tests need neither a Redis
 // server nor a child process. The command dials URLs, so each node listens on a Unix socket.
