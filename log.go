@@ -27,7 +27,7 @@ func LogTrace(logger *slog.Logger) *Trace {
 	return &Trace{
 		AcquireStart: l.acquireStart,
 		Attempt:      l.attempt,
-		Numbered:     l.numbered,
+		Fenced:       l.fenced,
 		Wait:         l.wait,
 		Delayed:      l.delayed,
 		AcquireDone:  l.acquireDone,
@@ -36,7 +36,7 @@ func LogTrace(logger *slog.Logger) *Trace {
 		Released:     l.released,
 		Answered:     l.answered,
 		NodeChanged:  l.nodeChanged,
-		Healed:       l.healed,
+		Repaired:     l.repaired,
 		Orphan:       l.orphan,
 	}
 }
@@ -53,8 +53,8 @@ func (l traceLogger) attempt(ctx context.Context, i AttemptInfo) {
 		slog.Int("try", i.Try), slog.Duration("elapsed", i.Elapsed), errAttr(i.Err))
 }
 
-func (l traceLogger) numbered(ctx context.Context, i NumberedInfo) {
-	l.log.LogAttrs(ctx, slog.LevelDebug, "attempt numbered", nameAttr(i.Name), tokenAttr(i.Token),
+func (l traceLogger) fenced(ctx context.Context, i FencedInfo) {
+	l.log.LogAttrs(ctx, slog.LevelDebug, "attempt fenced", nameAttr(i.Name), tokenAttr(i.Token),
 		fenceAttr(i.Fence), slog.Int("rounds", i.Rounds))
 }
 
@@ -143,7 +143,7 @@ func (l traceLogger) nodeChanged(h NodeHealth) {
 	}
 }
 
-func (l traceLogger) healed(ctx context.Context, i HealedInfo) {
+func (l traceLogger) repaired(ctx context.Context, i RepairedInfo) {
 	level, text := slog.LevelDebug, "key set on a further node"
 	if i.Forgot {
 		level, text = slog.LevelWarn, "node had forgotten a key"

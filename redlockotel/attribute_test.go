@@ -64,7 +64,7 @@ func TestTelemetryIsValidUTF8(t *testing.T) {
 		trace.AcquireDone(ctx, redlock.AcquireDoneInfo{LockInfo: lock, Err: err})
 	}
 	trace.Extended(ctx, redlock.ExtendedInfo{LockInfo: lock, Err: failure})
-	trace.Healed(ctx, redlock.HealedInfo{Name: bad, Node: bad, Token: lock.Token})
+	trace.Repaired(ctx, redlock.RepairedInfo{Name: bad, Node: bad, Token: lock.Token})
 	trace.Ended(ctx, redlock.EndedInfo{LockInfo: lock, TTL: ttl, Err: failure})
 	trace.Released(ctx, redlock.ReleasedInfo{LockInfo: lock, Err: failure})
 	trace.Answered(redlock.AnsweredInfo{Node: bad, Op: node.OpAcquire, Vote: node.VoteYes})

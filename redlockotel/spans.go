@@ -89,7 +89,7 @@ func (t *Telemetry) extended(ctx context.Context, i redlock.ExtendedInfo) {
 	}
 }
 
-func (t *Telemetry) healed(ctx context.Context, i redlock.HealedInfo) {
+func (t *Telemetry) repaired(ctx context.Context, i redlock.RepairedInfo) {
 	t.heals.Add(ctx, 1, t.of(i.Name, onNode(i.Node), attribute.Bool("redlock.forgot", i.Forgot)))
 	if span, ok := t.holding.Load(i.Token); ok {
 		span.(trace.Span).AddEvent("redlock.heal", trace.WithAttributes(onNode(i.Node)))

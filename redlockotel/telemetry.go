@@ -148,7 +148,7 @@ func (t *Telemetry) Trace() *redlock.Trace {
 		Released:     t.released,
 		Answered:     t.answered,
 		NodeChanged:  t.nodeChanged,
-		Healed:       t.healed,
+		Repaired:     t.repaired,
 		Orphan:       t.orphan,
 	}
 }

@@ -27,7 +27,7 @@ func TestLabelsAreValidUTF8(t *testing.T) {
 			m.Trace().Answered(redlock.AnsweredInfo{Node: bad, Op: node.OpAcquire, Vote: node.VoteYes})
 		},
 		"health": func(m *redlockprom.Metrics) { m.Trace().NodeChanged(redlock.NodeHealth{Node: bad}) },
-		"heal":   func(m *redlockprom.Metrics) { m.Trace().Healed(t.Context(), redlock.HealedInfo{Node: bad}) },
+		"heal":   func(m *redlockprom.Metrics) { m.Trace().Repaired(t.Context(), redlock.RepairedInfo{Node: bad}) },
 		"orphan": func(m *redlockprom.Metrics) { m.Trace().Orphan(redlock.OrphanInfo{Node: bad}) },
 		"store":  func(m *redlockprom.Metrics) { _ = m.StaleWrite(bad, errors.ErrUnsupported) },
 	} {

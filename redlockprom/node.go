@@ -118,7 +118,7 @@ func (m *Metrics) nodeChanged(h redlock.NodeHealth) {
 	})
 }
 
-func (m *Metrics) healed(_ context.Context, i redlock.HealedInfo) {
+func (m *Metrics) repaired(_ context.Context, i redlock.RepairedInfo) {
 	n := m.byNode.get(i.Node)
 	n.healed.Inc()
 	if i.Forgot {

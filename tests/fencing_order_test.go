@@ -107,7 +107,7 @@ func (s *fenceStress) run(t *testing.T) {
 	names := namesSharingACounter(2)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	trace := &redlock.Trace{Numbered: func(_ context.Context, i redlock.NumberedInfo) {
+	trace := &redlock.Trace{Fenced: func(_ context.Context, i redlock.FencedInfo) {
 		if i.Rounds > 1 {
 			s.secondRounds.Add(1)
 		}

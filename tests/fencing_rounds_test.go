@@ -17,14 +17,14 @@ import (
 )
 
 // rounds returns a trace that records each attempt's fencing token and number of rounds.
-func rounds() (*redlock.Trace, *[]redlock.NumberedInfo) {
-	var all []redlock.NumberedInfo
-	return &redlock.Trace{Numbered: func(_ context.Context, i redlock.NumberedInfo) { all = append(all, i) }}, &all
+func rounds() (*redlock.Trace, *[]redlock.FencedInfo) {
+	var all []redlock.FencedInfo
+	return &redlock.Trace{Fenced: func(_ context.Context, i redlock.FencedInfo) { all = append(all, i) }}, &all
 }
 
 // The validity must still count from the first round, because that round starts the keys' TTL.
 func TestDifferentFencingTokensCauseASecondRound(t *testing.T) {
-	trace, numbered := rounds()
+	trace, fenced := rounds()
 	withFencing(t, 3, redlock.Options{Trace: trace}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
 		raise(nodes[0], ahead)
@@ -35,13 +35,13 @@ func TestDifferentFencingTokensCauseASecondRound(t *testing.T) {
 		lock := job(t, client)
 		require.Greater(t, lock.Fence(), ahead)
 		require.Equal(t, time.Minute-driftOf(time.Minute)-20*time.Millisecond, lock.Remaining())
-		require.Equal(t, []redlock.NumberedInfo{{Name: "job", Token: lock.Token(), Fence: lock.Fence(), Rounds: 2}}, *numbered)
+		require.Equal(t, []redlock.FencedInfo{{Name: "job", Token: lock.Token(), Fence: lock.Fence(), Rounds: 2}}, *fenced)
 		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 
 		require.NoError(t, lock.Release(t.Context()))
 		next := job(t, client)
 		require.Equal(t, lock.Fence()+1, next.Fence())
-		require.Equal(t, 1, (*numbered)[1].Rounds, "the nodes agree again")
+		require.Equal(t, 1, (*fenced)[1].Rounds, "the nodes agree again")
 	})
 }
 
@@ -80,7 +80,7 @@ func (n offsetFenceNode) Send(r *node.Request) {
 }
 
 func TestAnAttemptFailsIfNoQuorumAgreesOnAFence(t *testing.T) {
-	trace, numbered := rounds()
+	trace, fenced := rounds()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client, err := redlock.NewFrom([]node.Node{offsetFenceNode{nodes[0], 0}, offsetFenceNode{nodes[1], 1}, offsetFenceNode{nodes[2], 2}},
@@ -96,8 +96,8 @@ func TestAnAttemptFailsIfNoQuorumAgreesOnAFence(t *testing.T) {
 		require.Contains(t, q.Detail(), fmt.Sprintf("node-1: yes with fencing token %d", q.Nodes[0].Fence))
 		require.Equal(t, q.Nodes[0].Fence+1, q.Nodes[1].Fence)
 
-		require.Len(t, *numbered, 8, "each try of TryAcquire")
-		for _, i := range *numbered {
+		require.Len(t, *fenced, 8, "each try of TryAcquire")
+		for _, i := range *fenced {
 			require.Zero(t, i.Fence)
 			require.Equal(t, 2, i.Rounds, "never a third")
 		}
@@ -213,7 +213,7 @@ func (n busyCounterNode) Send(r *node.Request) {
 // Several names share a counter. Tokens that other locks get between the two rounds of an attempt
 // must not make that attempt fail.
 func TestTheSecondRoundToleratesOtherLocksOnTheSameCounter(t *testing.T) {
-	trace, numbered := rounds()
+	trace, fenced := rounds()
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
 		var nodes []node.Node
@@ -226,7 +226,7 @@ func TestTheSecondRoundToleratesOtherLocksOnTheSameCounter(t *testing.T) {
 		defer client.Close()
 		lock := job(t, client)
 		require.Greater(t, lock.Fence(), ahead)
-		require.Len(t, *numbered, 1, "the first attempt has got the lock")
-		require.Equal(t, 2, (*numbered)[0].Rounds)
+		require.Len(t, *fenced, 1, "the first attempt has got the lock")
+		require.Equal(t, 2, (*fenced)[0].Rounds)
 	})
 }

@@ -192,7 +192,7 @@ func TestAnUnansweredRequestIsTracedOnce(t *testing.T) {
 // follows a data loss on the node.
 func TestATracedRepairReportsWhetherTheNodeHadLostTheKey(t *testing.T) {
 	var forgot []bool
-	trace := &redlock.Trace{Healed: func(_ context.Context, i redlock.HealedInfo) { forgot = append(forgot, i.Forgot) }}
+	trace := &redlock.Trace{Repaired: func(_ context.Context, i redlock.RepairedInfo) { forgot = append(forgot, i.Forgot) }}
 	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
 		occupy("somebody", time.Second, c.nodes[2])
 		lock := c.held(time.Minute)
