@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNotText is wrapped by every error of [Decode].
-var ErrNotText = errors.New("the file is not valid UTF-8, or UTF-16 with a byte order mark")
+var ErrNotText = errors.New("the file is neither valid UTF-8 nor valid UTF-16 with a byte order mark")
 
 // Decode converts UTF-8, or UTF-16 with a byte order mark, into UTF-8 without the leading mark.
 // At the first NUL or invalid character, it returns the preceding text and an error with the line
