@@ -20,12 +20,12 @@ func (f *files) read(name string) (string, error) {
 		return text, nil
 	}
 	if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() {
-		return input.ReadFile(name, input.MaxFileSize)
+		return input.ReadConfig(name)
 	}
 	if f.sealed {
 		return "", errors.New("it is no longer a regular file")
 	}
-	text, err := input.ReadFile(name, input.MaxFileSize)
+	text, err := input.ReadConfig(name)
 	if err == nil {
 		f.streams[name] = text
 	}
