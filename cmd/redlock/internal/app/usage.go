@@ -106,9 +106,24 @@ func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
 		return exit.Errorf(exit.Usage, "the job was not run, because the command line asks for help")
 	case err != nil:
 		return exit.Errorf(exit.Usage, "%s", display.Text(display.Redact(err.Error())))
+	case hasHelpWithArgument(root):
+		return exit.Errorf(exit.Usage, "-h asks for help and takes no value; use -nodes to name the servers")
 	default:
 		return nil
 	}
+}
+
+// hasHelpWithArgument reports whether package cli has ignored an argument because of -h, which a user
+// of redis-cli may take for the host.
+func hasHelpWithArgument(c *cli.Command) bool {
+	args := c.Args()
+	if args == nil || !args.Present() {
+		return false
+	}
+	if subcommand := c.Command(args.First()); subcommand != nil {
+		return hasHelpWithArgument(subcommand)
+	}
+	return c.Bool("help")
 }
 
 // completionFlag is the last argument when a shell asks for completions.

@@ -72,7 +72,7 @@ func TestAPrefixFromAFileWithCRLFIsRejected(t *testing.T) {
 
 func TestAMisplacedNodeListDoesNotShowItsPassword(t *testing.T) {
 	for _, line := range []string{
-		"URL", "help URL", "-h URL", "run -h URL", "run -nodes_URL j true", "run -nodes:URL j true", "run -ttl URL j true",
+		"URL", "help URL", "-h URL", "run -h URL", "status -h URL j", "run -nodes_URL j true", "run -nodes:URL j true", "run -ttl URL j true",
 		"run -nodes URL URL URL j true", "run -nodes URL, URL j true", "inspect -nodes URL URL j",
 		"inspect -nodes-file URL j", "doctor URL", "plan URL", "plan -rtt URL", "run j -nodes=URL true",
 	} {
