@@ -53,7 +53,7 @@ func (n *Node) interceptLocked(peer *server.Peer, name string, args ...string) b
 }
 
 // blocking lists the blocking commands. They are refused, because they would hold the node's mutex.
-var blocking = []string{"BLMOVE", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"}
+var blocking = []string{"BLMOVE", "BLMPOP", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"}
 
 func isBlock(arg string) bool { return strings.EqualFold(arg, "BLOCK") }
 
