@@ -69,8 +69,8 @@ func NewLocker(client *redlock.Client, ttl, minHold time.Duration, call ...redlo
 		return nil, invalid(fmt.Sprintf("an option sets MinHold to %v, but minHold is %v", opts.MinHold, minHold))
 	case !opts.SkipHeld:
 		return nil, invalid("an option turns off SkipHeld, so schedulers would wait to repeat a run")
-	case opts.WaitLimit == 0 || opts.WaitLimit >= protected:
-		return nil, invalid(fmt.Sprintf("WaitLimit %v, want more than 0 and less than both ttl %v and minHold %v", opts.WaitLimit, ttl, minHold))
+	case opts.WaitLimit <= 0 || opts.WaitLimit >= protected:
+		return nil, invalid(fmt.Sprintf("WaitLimit %v, want more than 0 and less than both ttl %v and minHold %v", max(opts.WaitLimit, 0), ttl, minHold))
 	}
 	return &Locker{client: client, ttl: ttl, call: call}, nil
 }

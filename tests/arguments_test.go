@@ -51,7 +51,7 @@ func (l *lender) list(all ...string) []string {
 // options returns call options that set the owner to "caller", and KeyPrefix to an equal string.
 func (l *lender) options() []redlock.CallOption {
 	call := []redlock.CallOption{func(o *redlock.Options) { o.Owner, o.KeyPrefix = l.text("caller"), l.text(o.KeyPrefix) }}
-	l.resets = append(l.resets, func() { call[0] = redlock.WaitAtMost(-1) })
+	l.resets = append(l.resets, func() { call[0] = redlock.HoldAtLeast(-1) })
 	return call
 }
 

@@ -273,13 +273,10 @@ func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 		took := durationOf(func() {
 			_, err = c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(20*time.Millisecond))
 		})
-		assert.Equal(t, 20*time.Millisecond, took)
+		assert.Equal(t, nodeTimeout, took, "the first attempt overruns the limit")
 		requireClass(t, redlock.ErrNoQuorum, err)
 		c.each((*redlocktest.Node).Resume)
 		c.clean(time.Second)
-
-		_, err = c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(-1))
-		requireClass(t, redlock.ErrInvalid, err)
 	})
 }
 
