@@ -119,6 +119,23 @@ func TestReleaseTicketKeepsTryingAfterAnOutage(t *testing.T) {
 	})
 }
 
+func TestReleaseTicketDeletesEvenIfItsContextHasEnded(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		withNetwork(t, count, ms, func(t *testing.T, n *network) {
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			holder := n.client(t, nil)
+			require.NoError(t, holder.ReleaseTicket(ended, detach(t, mustAcquire(t, holder, time.Hour))))
+
+			unconnected, err := redlock.New(n.options(), nil)
+			require.NoError(t, err)
+			_ = unconnected.ReleaseTicket(ended, detach(t, mustAcquire(t, holder, time.Hour))) // Shutdown confirms it
+			require.NoError(t, unconnected.Shutdown(t.Context()))
+			mustAcquire(t, holder, time.Hour)
+		})
+	}
+}
+
 func TestAFailedNodeDoesNotConfirmTheReleaseOfAUsedTicket(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
