@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -97,6 +99,67 @@ func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 			requireClass(t, redlock.ErrHeld, err)
 		}
 	})
+}
+
+// holdUntilShutdown acquires count locks on a new client with ReleaseOnShutdown.
+func holdUntilShutdown(t *testing.T, n *network, count int) (*redlock.Client, []*redlock.Lock) {
+	client := n.client(t, &redlock.Options{ReleaseOnShutdown: true})
+	locks := make([]*redlock.Lock, count)
+	var acquiring sync.WaitGroup
+	for i := range locks {
+		acquiring.Go(func() {
+			var err error
+			locks[i], err = client.TryAcquire(t.Context(), fmt.Sprint("job", i), time.Hour)
+			assert.NoError(t, err)
+		})
+	}
+	acquiring.Wait()
+	return client, locks
+}
+
+// Each release in progress has a goroutine.
+func TestShutdownLimitsItsConcurrentReleases(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{ReleaseOnShutdown: true}, func(t *testing.T, c *fixture) {
+		locks := make([]*redlock.Lock, 3000)
+		for i := range locks {
+			var err error
+			locks[i], err = c.client.TryAcquire(t.Context(), fmt.Sprint("job", i), time.Hour)
+			require.NoError(t, err)
+		}
+		c.each(func(n *redlocktest.Node) { n.Slow(ms) })
+
+		done := make(chan error)
+		go func() { done <- c.client.Shutdown(t.Context()) }()
+		synctest.Wait()
+		begun := slices.DeleteFunc(locks, func(l *redlock.Lock) bool { return l.Err() == nil })
+		assert.Equal(t, 1024, len(begun))
+
+		require.NoError(t, <-done)
+		c.clean(0)
+	})
+}
+
+func TestShutdownWaitsForAnOutageOnceHoweverManyLocksItReleases(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		for name, fail := range map[string]func(*embedded.Node){"down": (*embedded.Node).Down, "hung": (*embedded.Node).Hang} {
+			t.Run(fmt.Sprint(count, " ", name), func(t *testing.T) {
+				timeShutdown := func(locks int) (took time.Duration) {
+					withNetwork(t, count, ms, func(t *testing.T, n *network) {
+						client, _ := holdUntilShutdown(t, n, locks)
+						for _, server := range n.servers {
+							fail(server)
+							defer server.Resume()
+						}
+						took = durationOf(func() { require.ErrorIs(t, client.Shutdown(t.Context()), redlock.ErrNoQuorum) })
+					})
+					return took
+				}
+				few, many := timeShutdown(10), timeShutdown(4000)
+				t.Log(few, many)
+				assert.Less(t, many, few+2*time.Second)
+			})
+		}
+	}
 }
 
 // ReleaseOnShutdown must not release the lock of a Do whose function is still running.
