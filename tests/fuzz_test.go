@@ -17,6 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -128,11 +130,10 @@ func FuzzReplies(f *testing.F) {
 			if line, _, _ := bytes.Cut(reply, []byte("\r\n")); len(line) > len("$99999999") && bytes.ContainsAny(line[:1], "$*%~>=!|") {
 				t.Skip("go-redis allocates whatever a length claims")
 			}
-			server, err := redlock.RedisNode(&redis.Options{
+			server := redisnodetest.NewWith(&redis.Options{
 				Addr:   "127.0.0.1:1",
 				Dialer: func(context.Context, string, string) (net.Conn, error) { return replier(reply), nil },
-			}, &redlock.Options{ConnectTimeout: time.Second})
-			require.NoError(t, err)
+			}, redisnode.Settings{ConnectTimeout: time.Second})
 			defer server.Close()
 			require.NoError(t, server.Connect(context.Background()))
 			answers := make(chan node.Answer, 2)

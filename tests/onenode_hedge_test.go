@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -126,8 +128,8 @@ func (f forwardingNode) Send(r *node.Request) {
 func (n *network) wrappedClient(t *testing.T) *redlock.Client {
 	server := n.servers[0].Options()
 	server.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, 0) }
-	inner, err := redlock.RedisNode(server, nil)
-	require.NoError(t, err)
+	inner := redisnodetest.New(server)
+	redisnode.SetPatient([]node.Node{inner}, true) // the client cannot reach a wrapped node
 	require.NoError(t, inner.Connect(t.Context()))
 
 	client, err := redlock.NewFrom([]node.Node{forwardingNode{inner}}, nil)
@@ -294,8 +296,8 @@ func TestShortStallsOpenNoConnection(t *testing.T) {
 func TestTheDialsThatAHungServerAcceptsDoNotPostponeATimeout(t *testing.T) {
 	withNetwork(t, 1, 0, func(t *testing.T, n *network) {
 		n.servers[0].Hang()
-		server, err := redlock.RedisNode(n.servers[0].Options(), nil)
-		require.NoError(t, err)
+		server := redisnodetest.New(n.servers[0].Options())
+		redisnode.SetPatient([]node.Node{server}, true)
 		defer server.Close()
 
 		answer := make(chan node.Answer, 1)

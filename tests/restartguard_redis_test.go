@@ -12,6 +12,8 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -45,8 +47,8 @@ func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {
 
 func TestACommandHasTheUptimeOfWhenItWasSent(t *testing.T) {
 	withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
-		n, err := redlock.RedisNode(servers[0].Options(), nil)
-		require.NoError(t, err)
+		n := redisnodetest.New(servers[0].Options())
+		redisnode.SetPatient([]node.Node{n}, true)
 		defer n.Close()
 		n.(node.UptimeReporter).ReportUptime()
 		require.NoError(t, n.Connect(t.Context()))

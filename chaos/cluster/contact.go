@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -45,11 +45,7 @@ type secured interface {
 func Connect(contacts []Contact) ([]node.Node, error) {
 	var nodes []node.Node
 	for _, c := range contacts {
-		n, err := redlock.RedisNode(c.options(), nil)
-		if err != nil {
-			return nil, err
-		}
-		nodes = append(nodes, n)
+		nodes = append(nodes, redisnodetest.New(c.options()))
 	}
 	return nodes, nil
 }

@@ -9,11 +9,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -52,13 +52,10 @@ func CanWire(fault string) error {
 func (w wire) Client(client int) ([]node.Node, clock.Clock) {
 	var nodes []node.Node
 	for _, i := range w.Plan.MembersOf(client) {
-		n, err := redlock.RedisNode(&redis.Options{
+		n := redisnodetest.New(&redis.Options{
 			Addr:   fmt.Sprintf("192.0.2.%d:6379", i), // a placeholder that is never dialed
 			Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx, client, i) },
-		}, nil)
-		if err != nil {
-			panic(err) // the options are always valid
-		}
+		})
 		nodes = append(nodes, n)
 	}
 	return nodes, w.clocks.Of(client)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -25,16 +27,17 @@ func (n eager) Send(r *node.Request) {
 // openEager returns a client of eager nodes. It connects to all nodes first, so that no handshake
 // is counted later.
 func openEager(ctx context.Context, f *fleet.Fleet, opts *redlock.Options) (*redlock.Client, error) {
+	// With the default TCPKeepAlive, an idle connection would add a PING to the count.
+	settings := redisnode.Settings{NodeTimeout: countTimeout, TCPKeepAlive: time.Hour}
+	hasLongTimeouts := opts.NodeTimeout > settings.NodeTimeout
+
 	var nodes []node.Node
 	var failed []error
 	for _, opt := range fleet.Options(f.Addrs()) {
-		// With the default TCPKeepAlive, an idle connection would add a PING to the count.
-		n, err := redlock.RedisNode(opt, &redlock.Options{NodeTimeout: countTimeout, TCPKeepAlive: time.Hour})
-		if err == nil {
-			nodes = append(nodes, eager{n})
-			err = n.Connect(ctx)
-		}
-		failed = append(failed, err)
+		n := redisnodetest.NewWith(opt, settings)
+		redisnode.SetPatient([]node.Node{n}, hasLongTimeouts) // the client cannot reach a wrapped node
+		nodes = append(nodes, eager{n})
+		failed = append(failed, n.Connect(ctx))
 	}
 	if err := errors.Join(failed...); err != nil {
 		for _, n := range nodes {

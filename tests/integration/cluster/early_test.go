@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
@@ -96,7 +96,7 @@ func checkAnnouncement(t *testing.T, c *testCluster) {
 // openRunbookNode returns a node that logs in as the user of addRunbookUser.
 func openRunbookNode(t *testing.T, seed *server) node.Node {
 	login := &redis.ClusterOptions{Addrs: []string{seed.String()}, Username: "locks", Password: "PASSWORD"}
-	n, err := redlock.ClusterNode(login, &redlock.Options{NodeTimeout: fixture.Timeout})
+	n, err := redisnodetest.NewCluster(login, fixture.Timeout)
 	require.NoError(t, err)
 	t.Cleanup(func() { n.Close() })
 	return n

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -152,8 +153,7 @@ func spread(t *testing.T, dials [][]time.Duration, k int) {
 // bubbleNode returns a node with the given dialer, for use in fake time.
 func bubbleNode(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) node.Node {
 	t.Helper()
-	n, err := redlock.RedisNode(&redis.Options{Addr: "node.invalid:6379", Dialer: dial}, nil)
-	require.NoError(t, err)
+	n := redisnodetest.New(&redis.Options{Addr: "node.invalid:6379", Dialer: dial})
 	t.Cleanup(func() { n.Close() })
 	return n
 }
