@@ -287,7 +287,6 @@ func TestTheFirstRequestAfterAFailoverReachesTheNewMaster(t *testing.T) {
 func TestAFormerMasterIsClosedAfterItsRequestsHaveDrained(t *testing.T) {
 	const drainTime = time.Minute
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
-		redisnode.SetPatient([]node.Node{c.Node}, false) // a hedge would close the connection too
 		former := c.peer(shardA)
 		pending := c.sendWithin(2*drainTime, *acquisition("job"))
 		c.change(func() { c.master, c.replica = shardB, "" })

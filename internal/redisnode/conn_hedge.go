@@ -162,37 +162,20 @@ func (c *conn) isUrgentLocked(next *call, now time.Time) bool {
 // A patience records whether a node's requests have long timeouts, which wait through a stall of the
 // server. A patient node hedges those requests, and paces its dials. The shards of a Cluster share one
 // patience.
-type patience struct{ state atomic.Uint32 }
+type patience struct{ long atomic.Bool }
 
-const (
-	patienceUnknown = iota
-	patient
-	impatient
-)
+func (p *patience) isPatient() bool { return p.long.Load() }
 
-func (p *patience) isPatient() bool { return p.state.Load() == patient }
-
-// SetPatient tells the Redis nodes among nodes whether their client uses long timeouts.
+// SetPatient tells the Redis nodes among nodes whether their client uses long timeouts. A new node is
+// not patient.
 func SetPatient(nodes []node.Node, long bool) {
-	state := uint32(impatient)
-	if long {
-		state = patient
-	}
-
 	for _, n := range nodes {
 		switch n := n.(type) {
 		case *Node:
-			n.sender.patience.state.Store(state)
+			n.sender.patience.long.Store(long)
 		case *Cluster:
-			n.patience.state.Store(state)
+			n.patience.long.Store(long)
 		}
-	}
-}
-
-// inferPatience lets a wrapped node, which SetPatient cannot reach, learn from the timeout of next.
-func (s *sender) inferPatience(next *call) {
-	if next.timeout > max(s.settings.NodeTimeout, maxSilence) {
-		s.patience.state.CompareAndSwap(patienceUnknown, patient)
 	}
 }
 
