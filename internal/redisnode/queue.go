@@ -45,16 +45,14 @@ type turn struct {
 var errMissed = errors.New("no connection on which the server could tell whose turn it is")
 
 func newTurns(s *sender) *turns {
-	return &turns{sender: s, channel: newChannel(rand.Read), expected: map[string]*turn{}}
+	return &turns{sender: s, channel: newChannel(), expected: map[string]*turn{}}
 }
 
-// newChannel returns a unique channel name. It panics if read fails, which rand.Read can do
-// before Go 1.24: clients that shared a channel would keep each other's dead waiters alive.
-func newChannel(read func([]byte) (int, error)) string {
+// newChannel returns a unique channel name. Clients that shared a channel would keep each other's dead
+// waiters alive.
+func newChannel() string {
 	var id [16]byte
-	if _, err := read(id[:]); err != nil {
-		panic("redlock: crypto/rand failed to read random data: " + err.Error())
-	}
+	rand.Read(id[:]) // never fails
 	return "redlock:wake:" + hex.EncodeToString(id[:])
 }
 

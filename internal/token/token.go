@@ -28,10 +28,7 @@ type Value string
 // New returns a value with a new random token.
 func New(owner string) Value {
 	var random [digits / 2]byte
-	if _, err := rand.Read(random[:]); err != nil {
-		// Go 1.24 and later crash in Read. A predictable token would allow two holders.
-		panic("redlock: cannot generate a token: " + err.Error())
-	}
+	rand.Read(random[:])                          // never fails
 	value := make([]byte, 0, digits+1+MaxOwner+1) // a constant size stays on the stack
 	return withOwner(hex.AppendEncode(value, random[:]), owner)
 }
