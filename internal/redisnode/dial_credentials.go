@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -297,7 +296,7 @@ func CheckUser(opt *redis.Options) error {
 	if opt.Username == "" || opt.Username == "default" || opt.Password != "" || opt.OnConnect != nil || asksProvider(opt) {
 		return nil
 	}
-	if field := reflect.ValueOf(opt).Elem().FieldByName(authEmptyPassword); field.IsValid() && field.Bool() {
+	if opt.AuthEmptyPassword {
 		return nil
 	}
 	return errNoPassword
