@@ -110,8 +110,8 @@ func withKeepAlive(dial dialFunc, config net.KeepAliveConfig) dialFunc {
 	}
 }
 
-// tlsDialer returns a dialer whose handshake ends with its context, unlike that of go-redis. It
-// also detects a server without TLS, which would wait for the end of a line forever.
+// tlsDialer returns a dialer that, unlike the default Dialer of go-redis, reports its progress and
+// detects a server without TLS, which would wait for the end of a line forever.
 func tlsDialer(plain *net.Dialer, config *tls.Config, connectTimeout time.Duration) dialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -151,9 +151,9 @@ func dialTLS(ctx context.Context, d *net.Dialer, config *tls.Config, network, ad
 	return secure, nil
 }
 
-// isDefaultDialer reports whether dial is the default Dialer of go-redis, which cannot be cancelled
-// during a TLS handshake. Only the function's name identifies it, and inlining can change that
-// name. An unrecognized dialer is used unchanged, like a custom Dialer.
+// isDefaultDialer reports whether dial is the default Dialer of go-redis. Only the function's name
+// identifies it, and inlining can change that name. An unrecognized dialer is used unchanged, like a
+// custom Dialer.
 func isDefaultDialer(dial func(context.Context, string, string) (net.Conn, error)) bool {
 	name := runtime.FuncForPC(reflect.ValueOf(dial).Pointer()).Name()
 	return strings.HasPrefix(name, "github.com/redis/go-redis/v9.") && strings.Contains(name, "NewDialer.func")
