@@ -58,8 +58,8 @@ func dialer(opt *redis.Options, s Settings) dialFunc {
 	}
 }
 
-// interruptible returns a dialer that returns soon after its context ends. With TLS, the Dialer
-// of a failover client ignores the context, and by default waits for a hung master forever.
+// interruptible returns a dialer that returns soon after its context ends. The Dialer of a
+// failover client may not, because it waits for other lookups and calls the program's own Dialer.
 func interruptible(dial dialFunc) dialFunc {
 	type dialed struct {
 		conn net.Conn

@@ -17,7 +17,7 @@ func NewPlainClient(opt *redis.Options, dialTimeout, commandTimeout time.Duratio
 	o := ownOptions(opt, Settings{ConnectTimeout: dialTimeout, TCPKeepAlive: DefaultKeepAlive})
 	dial := o.Dialer
 	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, dialTimeout) // go-redis limits only its default Dialer
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout) // go-redis does not limit every dial of a custom Dialer
 		defer cancel()
 		return dial(ctx, network, addr)
 	}
