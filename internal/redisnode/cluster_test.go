@@ -312,6 +312,7 @@ func TestALongRequestDoesNotWaitForASilentFormerMaster(t *testing.T) {
 		c.hung, c.master = shardA, shardB
 		c.mu.Unlock()
 
+		c.bePatient()
 		began := time.Now()
 		requireVote(t, node.VoteUnknown, c.sendWithin(timeout, *acquisition("job")))
 		assert.Less(t, time.Since(began), timeout*3/4)
@@ -323,6 +324,7 @@ func TestALongRequestToAShardThatNeverConnectsKeepsItsTimeout(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		c.change(func() { c.hung, c.master, c.replica = shardB, shardB, shardA })
 		c.reloadAfter(10 * time.Second)
+		c.bePatient()
 		requireTimeout(t, node.VoteNotSent, timeout, c.sendWithin(timeout, *acquisition("job")))
 	})
 }

@@ -117,6 +117,9 @@ func TestCloseFailsHeldCallsAsNotSent(t *testing.T) {
 func TestHeldCallKeepsItsDeadlineWhileTheServerIsSilent(t *testing.T) {
 	for scriptTimeout, want := range map[time.Duration]node.Vote{nodeTimeout / 2: node.VoteUnknown, time.Minute: node.VoteNotSent} {
 		withStub(t, stubConfig{}, func(t *testing.T, s *stub, _ *peer) {
+			if scriptTimeout > nodeTimeout {
+				s.bePatient()
+			}
 			s.sendWithin(scriptTimeout, node.Command{Op: node.OpRelease, Key: "job", Value: "old"})
 			requireTimeout(t, want, nodeTimeout, s.acquire("job", "new"))
 		})

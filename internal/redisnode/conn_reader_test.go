@@ -58,6 +58,7 @@ func TestOverdueConnectionIsReadyOnlyAfterItsLateReplyIsDelivered(t *testing.T) 
 	}
 
 	withStub(t, stubConfig{wrap: stallLaterDials}, func(t *testing.T, s *stub, p *peer) {
+		s.bePatient()
 		receiver := lateReceiver{answers: make(chan node.Answer, 1), late: make(chan node.Answer)}
 		s.Send(&node.Request{Command: acquisition("job"), Timeout: longTimeout, To: receiver})
 		requireTimeout(t, node.VoteUnknown, longTimeout, receiver.answers)

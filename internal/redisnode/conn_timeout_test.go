@@ -86,6 +86,7 @@ func TestDeepPipelineTimesOutOnlyWhenTheServerStops(t *testing.T) {
 
 func TestSilentConnectionIsReplacedWhileALongCallKeepsWaiting(t *testing.T) {
 	withStub(t, stubConfig{}, func(t *testing.T, s *stub, old *peer) {
+		s.bePatient()
 		long := s.sendWithin(time.Minute, *acquisition("long"))
 		requireTimeout(t, node.VoteUnknown, nodeTimeout, s.acquire("short", "ours"))
 		time.Sleep(maxSilence - time.Nanosecond)
@@ -104,6 +105,7 @@ func TestSilentConnectionIsReplacedWhileALongCallKeepsWaiting(t *testing.T) {
 
 func TestLongCallTimesOutOnARetiredConnection(t *testing.T) {
 	withStub(t, stubConfig{}, func(t *testing.T, s *stub, p *peer) {
+		s.bePatient()
 		s.acquire("short", "ours")
 		requireTimeout(t, node.VoteUnknown, time.Minute, s.sendWithin(time.Minute, *acquisition("long")))
 		assert.True(t, p.isClosed())

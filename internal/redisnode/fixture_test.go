@@ -75,6 +75,9 @@ func withConnectedNode(t *testing.T, test func(t *testing.T, f *fixture)) {
 func (f *fixture) Hang()   { f.server.Hang() }
 func (f *fixture) Resume() { f.server.Resume() }
 
+// bePatient configures the node as a client does that has no other node and no NodeTimeout.
+func (f *fixture) bePatient() { redisnode.SetPatient([]node.Node{f.Node}, true) }
+
 func (f *fixture) send(c node.Command) <-chan node.Answer { return f.sendWithin(nodeTimeout, c) }
 
 func (f *fixture) sendWithin(timeout time.Duration, c node.Command) <-chan node.Answer {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
@@ -34,6 +35,8 @@ func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 				return nil, errors.New("refused")
 			})
 		}
+		redisnode.SetPatient(nodes, true)
+
 		const lasts = 10 * time.Second
 		for time.Since(start) < lasts {
 			if time.Since(start) > time.Second { // the jitter check needs only the dials of the first second
@@ -74,6 +77,8 @@ func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
 			go say(server, func(string) string { return "" })
 			return client, nil
 		})
+		redisnode.SetPatient([]node.Node{n}, true)
+
 		askFor := func(d time.Duration) {
 			for begin := time.Now(); time.Since(begin) < d; time.Sleep(time.Millisecond) {
 				newRequest(node.OpAcquire, "job", time.Minute).send(n)
