@@ -80,3 +80,37 @@ func TestErrorsSayOnceThatALockIsLost(t *testing.T) {
 		}
 	})
 }
+
+func TestTheErrorOfALostLockNamesTheRival(t *testing.T) {
+	calls := map[string]func(*fixture, *redlock.Lock) error{
+		"Extend":  func(c *fixture, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), time.Minute) },
+		"Release": func(c *fixture, lock *redlock.Lock) error { return lock.Release(c.t.Context()) },
+		"Release after the expiry": func(c *fixture, lock *redlock.Lock) error {
+			time.Sleep(2 * time.Minute)
+			return lock.Release(c.t.Context())
+		},
+		"Err": func(c *fixture, lock *redlock.Lock) error {
+			require.NoError(c.t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			time.Sleep(time.Minute)
+			return lock.Err()
+		},
+		"Resume": func(c *fixture, lock *redlock.Lock) error {
+			ticket, err := lock.Detach()
+			require.NoError(c.t, err)
+			_, err = c.client.Resume(c.t.Context(), ticket, time.Minute)
+			return err
+		},
+	}
+	for name, call := range calls {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
+				lock := c.held(time.Minute)
+				occupy("rival", time.Hour, c.nodes...)
+
+				err := call(c, lock)
+				require.ErrorIs(t, err, redlock.ErrLost)
+				assert.ErrorContains(t, err, ": key held by rival (0 of 1 nodes said yes, need 1)")
+			})
+		})
+	}
+}
