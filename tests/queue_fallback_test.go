@@ -150,6 +150,10 @@ func TestANodeThatCannotQueueIsAskedOnceAMinute(t *testing.T) {
 		requireClass(t, redlock.ErrHeld, err)
 		assert.Positive(t, asked.Load())
 		assert.LessOrEqual(t, asked.Load(), int64(10*len(c.nodes)))
+		for _, health := range client.Health() {
+			assert.Equal(t, redlock.NodeUp, health.State, health)
+			assert.Zero(t, health.Since, "the state must never have changed")
+		}
 	})
 }
 

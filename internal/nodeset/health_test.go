@@ -26,6 +26,7 @@ func TestAnswersChangeTheHealthState(t *testing.T) {
 		refused  = acquire(node.VoteNotSent, errors.New("connection refused"))
 		oom      = acquire(node.VoteError, errors.New("OOM command not allowed"))
 		noPerm   = acquire(node.VoteError, node.ConfigError(errors.New("NOPERM")))
+		optOut   = node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}
 		releases = slices.Repeat([]event{{node.OpRelease, yes.Answer}}, 100)
 	)
 	for _, c := range []struct {
@@ -49,6 +50,10 @@ func TestAnswersChangeTheHealthState(t *testing.T) {
 		{"a configuration error stays", append([]event{noPerm}, releases...), Faulty, reachable, 1},
 		{"local failures", []event{acquire(node.VoteNotSent, node.ErrWithdrawn), acquire(node.VoteNotSent, node.ErrBusy)}, Up, reachable, 0},
 		{"an unsent queue request", []event{{node.OpQueue, refused.Answer}}, Up, reachable, 0},
+		{"a node without queues", []event{{node.OpQueue, optOut}}, Up, reachable, 0},
+		{"a node without swaps", []event{{node.OpSwap, optOut}}, Up, reachable, 0},
+		{"a node without extensions", []event{{node.OpExtend, optOut}}, Faulty, reachable, 1},
+		{"another error of a queue request", []event{{node.OpQueue, oom.Answer}}, Faulty, reachable, 1},
 	} {
 		s, _ := newSet(t, "a")
 		m, changes := s.Members[0], 0
