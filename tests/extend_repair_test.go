@@ -57,3 +57,25 @@ func TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode(t *testing.T) {
 		assert.LessOrEqual(t, lagging.Count(node.OpHeal), 2, "at most two extensions precede the first repair")
 	})
 }
+
+func TestAShortExtensionRepairsANodeForTheRestOfTheLock(t *testing.T) {
+	for name, latency := range map[string]time.Duration{"denial before the quorum": 0, "denial after the quorum": 10 * ms} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				lock, forgetful := c.held(time.Hour), c.nodes[2]
+				time.Sleep(time.Minute)
+				c.each(func(n *redlocktest.Node) { n.Slow(ms) })
+				forgetful.Slow(latency)
+				forgetful.Forget()
+
+				require.NoError(t, lock.Extend(t.Context(), time.Second))
+				time.Sleep(100 * ms)
+
+				_, want, _ := c.nodes[0].Get(lockName)
+				_, left, _ := forgetful.Get(lockName)
+				assert.GreaterOrEqual(t, left, want, "the key must allow for the drift of the whole hour")
+				assert.Less(t, left, want+100*ms)
+			})
+		})
+	}
+}
