@@ -83,7 +83,7 @@ type Answer struct {
 type Receipt struct {
 	Ended    bool // the answer was the request's first
 	Counted  bool // the answer is part of the decision
-	Restored bool // the node had lost the key, and has it again
+	Restored bool // the node had lost the key before it could expire, and has it again
 }
 
 // Start submits the round's requests to t.
