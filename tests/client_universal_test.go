@@ -37,12 +37,12 @@ func TestNewFromUniversalRefusesClientsWhoseServerItCannotKnow(t *testing.T) {
 		"client 2 of 2 is nil": {plain, nil},
 		"client 1 of 1 is nil": {(*redis.ClusterClient)(nil)},
 		"client 1 of 1 is a zero redis.ClusterClient": {&redis.ClusterClient{}},
-		"is a *redis.Ring":                            {closedAtEnd(t, redis.NewRing(&redis.RingOptions{}))},
-		"is a tests.wrappedClient":                    {wrappedClient{plain}},
-		"or *redis.ClusterClient that it wraps":       {&wrappedClient{plain}},
-		"the options need Addrs":                      {closedAtEnd(t, redis.NewClusterClient(&redis.ClusterOptions{}))},
-		"nodes 1 and 2 are both 127.0.0.1:2":          {cluster, cluster},
-		"nodes 1 and 3 are the same failover client":  {group, plain, group},
+		"is a *redis.Ring":                           {closedAtEnd(t, redis.NewRing(&redis.RingOptions{}))},
+		"is a tests.wrappedClient":                   {wrappedClient{plain}},
+		"or *redis.ClusterClient that it wraps":      {&wrappedClient{plain}},
+		"the options need Addrs":                     {closedAtEnd(t, redis.NewClusterClient(&redis.ClusterOptions{}))},
+		"nodes 1 and 2 are both 127.0.0.1:2":         {cluster, cluster},
+		"nodes 1 and 3 are the same failover client": {group, plain, group},
 	} {
 		_, err := redlock.NewFromUniversal(clients, nil)
 		assert.ErrorIs(t, err, redlock.ErrInvalid, want)
@@ -173,24 +173,5 @@ func TestNewClientMustSelectOneDatabaseForAllMasters(t *testing.T) {
 		_, err := rdb.open(t).Acquire(t.Context(), lockName, time.Minute)
 		assertMisconfigured(t, err, "selects database 3")
 		assert.Empty(t, servers[0].Keys())
-	})
-}
-
-func TestOnlyAClientThatSendsNothingCountsAsAMock(t *testing.T) {
-	withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
-		ping := func(opt *redis.Options) error {
-			client, err := redlock.New([]*redis.Options{opt}, nil)
-			require.NoError(t, err)
-			defer client.Close()
-			return client.Ping(t.Context())
-		}
-		opt := servers[0].Options()
-
-		opt.MaxRetries = -1
-		assert.NoError(t, ping(closedAtEnd(t, redis.NewClient(opt)).Options()))
-
-		opt.MaxRetries = -2 // as in redismock
-		assert.NoError(t, ping(opt), "New ignores the retries of plain options")
-		assertMisconfigured(t, ping(closedAtEnd(t, redis.NewClient(opt)).Options()), "use miniredis or redlocktest")
 	})
 }

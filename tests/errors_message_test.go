@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -26,9 +27,11 @@ func dialWithSilentDNS(ctx context.Context, network, addr string) (net.Conn, err
 
 func TestErrorsAndHealthNameASilentDNSServer(t *testing.T) {
 	const addr, want = "lock-a:6379", "lookup lock-a"
+	// With these notifications, the constructors of go-redis would ask the real DNS server.
+	off := &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 	kinds := map[string]*redis.UniversalOptions{
-		"server":  {Addrs: []string{addr}, Dialer: dialWithSilentDNS},
-		"Cluster": {Addrs: []string{addr}, Dialer: dialWithSilentDNS, IsClusterMode: true},
+		"server":  {Addrs: []string{addr}, Dialer: dialWithSilentDNS, MaintNotificationsConfig: off},
+		"Cluster": {Addrs: []string{addr}, Dialer: dialWithSilentDNS, MaintNotificationsConfig: off, IsClusterMode: true},
 	}
 	calls := map[string]func(*redlock.Client, context.Context) error{
 		"Connect": (*redlock.Client).Connect,

@@ -37,8 +37,8 @@ var randomnessEdits = []Edit{
 
 	// Maps have a fixed iteration order.
 	{"runtime/rand.go", "func maps_rand() uint64 {\n	return rand()", "func maps_rand() uint64 {\n	return 0"},
-	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(uint64(i+1) * 0xa0761d6478bd642f)"},
-	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = uint64(i+1) * 0xa0761d6478bd642f"},
+	{"internal/runtime/maps/runtime_alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(uint64(i+1) * 0xa0761d6478bd642f)"},
+	{"internal/runtime/maps/runtime_alg.go", "key[i] = bootstrapRand()", "key[i] = uint64(i+1) * 0xa0761d6478bd642f"},
 }
 
 // preemptionEdits keep the real clock from reordering the goroutines of a bubble.
