@@ -23,12 +23,12 @@ RECOMMENDATIONS:
    before an extension is due, and nodes are assumed to fail independently. The
    default restart guard is the longer of the TTLs for Go and for redlock run.
 
-   The printed Go options set NodeTimeout and RetryFor. The command line has
-   -node-timeout and -retry-for if the default timeout of 50ms is too short, or
-   if you have set a node timeout, which the plan replaces. Retries last for
-   three node timeouts, and at least 400ms. If -nodes has only one node, plan
-   leaves both values unset, also with -rtt. The default is then 1.5s, with
-   retries for 3s. If you pass -retry-for, the plan uses that value.
+   The printed Go options set NodeTimeout. The command line has -node-timeout
+   if the default of 50ms is too short, or if you have set a node timeout, which
+   the plan replaces. Retries last for three node timeouts, if that exceeds
+   their default of 400ms. If -nodes has only one node, plan leaves both values
+   unset, also with -rtt. The default is then 1.5s, with retries for 3s. If you
+   pass -retry-for, the plan uses that value.
 
    With -loss-guard, plan compares 3, 4 and 5 nodes, shows when locks are
    delayed, and warns if the delay does not fit -period or -crash-wait.
