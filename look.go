@@ -179,7 +179,7 @@ func timeLeft(ttls []time.Duration, quorum int) time.Duration {
 //
 // Fingerprint does no I/O and ignores credentials. It compares addresses as they are written, so
 // two names for one server differ. A Sentinel group contributes its name (see [New]) instead of
-// an address, and a custom or wrapped node contributes only its name. A database that OnConnect
+// an address, and a custom node contributes only its name. A database that OnConnect
 // selects, as redis.NewFailoverClusterClient does, counts as 0. The result is "" for a nil or zero
 // Client.
 func (c *Client) Fingerprint() string {

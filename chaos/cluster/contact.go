@@ -42,12 +42,12 @@ type secured interface {
 }
 
 // Connect returns the connections to the nodes.
-func Connect(contacts []Contact) ([]node.Node, error) {
+func Connect(contacts []Contact) []node.Node {
 	var nodes []node.Node
 	for _, c := range contacts {
 		nodes = append(nodes, redisnodetest.New(c.options()))
 	}
-	return nodes, nil
+	return nodes
 }
 
 // Reachable is a [Cluster] whose nodes other local processes can also connect to.

@@ -105,11 +105,7 @@ func (c *proxied) startProxy(s server, seed uint64) (*proxy.Proxy, error) {
 
 // Client implements [Cluster].
 func (c *proxied) Client(client int) ([]node.Node, clock.Clock) {
-	nodes, err := Connect(c.Contacts(client))
-	if err != nil {
-		panic(err) // unreachable, because the proxies' addresses are valid
-	}
-	return nodes, c.clocks.Of(client)
+	return Connect(c.Contacts(client)), c.clocks.Of(client)
 }
 
 // Contacts implements [Reachable].

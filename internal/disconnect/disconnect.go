@@ -1,8 +1,8 @@
 // Package disconnect lets a node tell its client that a connection has ended, so the server may have
 // lost its keys.
 //
-// The node learns whom to tell from the requests that it receives. The report therefore also works if a
-// program has wrapped the node, and it is no part of the contract for custom nodes.
+// The node learns whom to tell from the requests that it receives. The report is therefore no part of
+// the contract for custom nodes.
 package disconnect
 
 import (

@@ -72,11 +72,7 @@ func (c *child) start(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := cluster.Connect(h.Contacts)
-	if err != nil {
-		return err
-	}
-	c.cluster = &childCluster{nodes: nodes, clock: clock.NewSkewed(clock.System()), rate: h.Rate}
+	c.cluster = &childCluster{nodes: cluster.Connect(h.Contacts), clock: clock.NewSkewed(clock.System()), rate: h.Rate}
 	c.cluster.clock.SetRate(h.Rate)
 	c.cluster.clock.StepWall(h.Wall)
 	c.run = &work.Run{Cluster: c.cluster, Options: work.Options(), Gates: make([]work.Gate, h.Clients), Progress: noProgress{}}
