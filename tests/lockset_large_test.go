@@ -15,11 +15,14 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
+// batchSize is the documented number of names that a set acquires in one round trip.
+const batchSize = 100
+
 // fiveBatches has enough sorted names for five batches. The last batch has one name.
-var fiveBatches = slices.Sorted(slices.Values(numberedNames(4*redlock.MaxNames + 1)))
+var fiveBatches = slices.Sorted(slices.Values(numberedNames(4*batchSize + 1)))
 
 func TestAHeldNameStopsALargeSetAfterItsBatch(t *testing.T) {
-	for _, held := range []int{0, redlock.MaxNames - 1, redlock.MaxNames, len(fiveBatches) - 1} {
+	for _, held := range []int{0, batchSize - 1, batchSize, len(fiveBatches) - 1} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			c.block(fiveBatches[held])
 			_, err := c.client.TryAcquireAll(ctx, fiveBatches, time.Minute)
@@ -27,7 +30,7 @@ func TestAHeldNameStopsALargeSetAfterItsBatch(t *testing.T) {
 			synctest.Wait()
 			assert.Equal(t, 3, keys(c.nodes))
 			const extra = 3 // the holder's attempt, and two retries
-			assert.LessOrEqual(t, c.sent(node.OpAcquire), 3*((held/redlock.MaxNames+1)*redlock.MaxNames+extra))
+			assert.LessOrEqual(t, c.sent(node.OpAcquire), 3*((held/batchSize+1)*batchSize+extra))
 		})
 	}
 }
@@ -69,7 +72,7 @@ func TestAllNamesOfASetShareTheLossGuardsDelays(t *testing.T) {
 			if flushes > 0 {
 				time.AfterFunc(time.Second, c.nodes[0].Forget)
 			}
-			_, err := c.client.AcquireAll(ctx, fiveBatches[:redlock.MaxNames+1], guard, redlock.WaitAtMost(limit))
+			_, err := c.client.AcquireAll(ctx, fiveBatches[:batchSize+1], guard, redlock.WaitAtMost(limit))
 			require.NoError(t, err, "%d flushes", flushes)
 		})
 	}

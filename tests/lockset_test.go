@@ -19,7 +19,7 @@ import (
 
 func TestFreeNamesTakeOneRoundTrip(t *testing.T) {
 	const roundTrip = 10 * time.Millisecond
-	for _, count := range []int{1, 10, redlock.MaxNames} {
+	for _, count := range []int{1, 10, batchSize} {
 		withFixture(t, 5, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
 			began := time.Now()

@@ -15,6 +15,9 @@ import (
 	"github.com/quorumlock/redlock/internal/race"
 )
 
+// batchSize is the documented number of names that a set acquires in one round trip.
+const batchSize = 100
+
 func TestOverlappingSetsAreExclusiveAndTheirFencesIncrease(t *testing.T) {
 	const names, callers, turns = 5, 6, 20
 	onEachLayer(t, func(t *testing.T, l layer) {
@@ -90,7 +93,7 @@ func TestALargeSetIsKeptAliveWhileANodeHangs(t *testing.T) {
 		client := settledClient(t, withRTT(t, masters, quorumRTT/4, quorumRTT/2, quorumRTT), nil)
 		masters[0].Hang()
 		start := time.Now()
-		require.NoError(t, client.TryDoAll(t.Context(), jobNames(batches*redlock.MaxNames), ttl, func(context.Context, *redlock.LockSet) error {
+		require.NoError(t, client.TryDoAll(t.Context(), jobNames(batches*batchSize), ttl, func(context.Context, *redlock.LockSet) error {
 			assert.Equal(t, batches*quorumRTT, time.Since(start))
 			time.Sleep(ttl * 3 / 2)
 			return nil

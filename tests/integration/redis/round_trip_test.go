@@ -88,7 +88,7 @@ func TestConcurrentCallsTakeOneRoundTrip(t *testing.T) {
 
 func TestASetOfFreeNamesTakesOneRoundTrip(t *testing.T) {
 	const rtt = 10 * time.Millisecond
-	onEachLoad(t, []int{10, redlock.MaxNames}, func(t *testing.T, count int, opts *redlock.Options) {
+	onEachLoad(t, []int{10, batchSize}, func(t *testing.T, count int, opts *redlock.Options) {
 		client := settledClient(t, withRTT(t, startEmbedded(t, 5), rtt), opts)
 		start := time.Now()
 		_, err := client.AcquireAll(t.Context(), jobNames(count), time.Minute)
