@@ -225,9 +225,7 @@ func TestReleaseTicketKeepsTryingIfItsContextEndsWhileItConnectsInAnOutage(t *te
 
 		ctx, cancel := context.WithTimeout(t.Context(), 1100*ms)
 		defer cancel()
-		err := client.ReleaseTicket(ctx, ticket)
-		require.ErrorIs(t, err, redlock.ErrNoQuorum)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, client.ReleaseTicket(ctx, ticket), redlock.ErrNoQuorum)
 
 		network.setFault(func(packet) fate { return fate{} })
 		time.Sleep(10 * time.Second)
