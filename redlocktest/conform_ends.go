@@ -67,13 +67,11 @@ func closeAnswers(s *subject) {
 	early, late := all[:200], all[200:]
 	s.sendAtOnce(early)
 	var wg sync.WaitGroup
-	wg.Add(1)
-	go func() {
-		defer wg.Done()
+	wg.Go(func() {
 		for _, w := range late {
 			s.node.Send(w.request)
 		}
-	}()
+	})
 	s.returns("Close", func() { s.node.Close() })
 	s.returns("Send", wg.Wait)
 	for _, w := range all {

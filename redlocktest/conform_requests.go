@@ -108,13 +108,11 @@ func (s *subject) sendAtOnce(all []*sent) {
 	s.returns("Send", func() {
 		var wg sync.WaitGroup
 		for first := range senders {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				for i := first; i < len(all); i += senders {
 					s.node.Send(all[i].request)
 				}
-			}()
+			})
 		}
 		wg.Wait()
 	})
