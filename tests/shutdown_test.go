@@ -155,7 +155,6 @@ func TestShutdownWaitsForAnOutageOnceHoweverManyLocksItReleases(t *testing.T) {
 					return took
 				}
 				few, many := timeShutdown(10), timeShutdown(4000)
-				t.Log(few, many)
 				assert.Less(t, many, few+2*time.Second)
 			})
 		}
