@@ -2,7 +2,6 @@ package e2e_test
 
 import (
 	"debug/buildinfo"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
