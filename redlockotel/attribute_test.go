@@ -74,7 +74,7 @@ func TestTelemetryIsValidUTF8(t *testing.T) {
 
 	repaired := map[attribute.Key]bool{}
 	for _, a := range s.attributes(t) {
-		value := a.Value.Emit()
+		value := a.Value.String()
 		assert.True(t, utf8.ValidString(value), "%s=%q", a.Key, value)
 		if strings.Contains(value, "id:\uFFFD") {
 			repaired[a.Key] = true

@@ -64,7 +64,7 @@ func attributes(all []attribute.KeyValue) string {
 		if name == "elapsed" || name == "remaining" {
 			continue
 		}
-		words = append(words, name+"="+a.Value.Emit())
+		words = append(words, name+"="+a.Value.String())
 	}
 	return strings.Join(words, " ")
 }

@@ -132,7 +132,7 @@ func TestAnErrorThatRedisAlsoGivesIsNotReported(t *testing.T) {
 
 func TestClusterIsRefusedAsByAStandaloneServer(t *testing.T) {
 	assert.Empty(t, reported(t, func(t *testing.T, client *redis.Client) {
-		assert.EqualError(t, client.ClusterSlots(t.Context()).Err(), "ERR This instance has cluster support disabled")
+		assert.EqualError(t, client.Do(t.Context(), "CLUSTER", "SLOTS").Err(), "ERR This instance has cluster support disabled")
 	}))
 }
 
