@@ -17,7 +17,7 @@ var shutdownMutants = []Mutant{
 	},
 	{
 		Name: "shutdown-releases-runs", Breaks: "Shutdown releases a lock while the function passed to Do is still running",
-		Edits:  []Edit{{"redlock.Client.Shutdown", "l.delivered", "(l.delivered || hit(true))"}},
+		Edits:  []Edit{{"Client.releaseOnShutdown", "l.delivered", "(l.delivered || hit(true))"}},
 		Trials: byTest("TestShutdownWaitsForARunAlsoWithReleaseOnShutdown"), Killers: []string{killTest},
 	},
 	{
