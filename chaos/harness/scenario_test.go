@@ -118,18 +118,13 @@ func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 	utf16LE, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\uFEFF"+crlf)))
 	require.NoError(t, err)
 	for name, text := range map[string]string{
-		"CRLF": crlf, "UTF-8 with a BOM": "\uFEFF" + crlf, "UTF-16": string(utf16LE),
+		"CRLF": crlf, "UTF-8 with a BOM": "\uFEFF" + crlf, "UTF-16": string(utf16LE), "Windows-1252": strings.ReplaceAll(crlf, "é", "\xe9"),
 		"no-break spaces": strings.ReplaceAll(crlf, ": ", ":\u00A0"),
 	} {
 		got, err := load(t, text)
 		require.NoError(t, err, name)
 		assert.Equal(t, want, got, name)
 	}
-}
-
-func TestAFileInWindows1252IsRefused(t *testing.T) {
-	_, err := load(t, strings.ReplaceAll(fullScenario, "é", "\xe9"))
-	assert.ErrorContains(t, err, "line 1 has an invalid character): save it as UTF-8")
 }
 
 func TestMistakesAreReportedWithTheirLine(t *testing.T) {

@@ -17,7 +17,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/internal/charset"
 )
 
 // Read reads a plan and its seed from a file that starts with a header, as histories and minimized
@@ -32,17 +31,14 @@ func Read(path string) (*plan.Plan, uint64, error) {
 	if err != nil {
 		return nil, 0, strict.Errorf("%w", err)
 	}
-
-	// Ignore both errors: only the text up to the end of the header must be valid, and a file
-	// without a valid header is decoded as a plan below, which reports its mistakes.
 	header, p := history.Header{Seed: 1}, defaultPlan()
-	text, _ := charset.Decode(data)
-	_ = json.NewDecoder(bytes.NewReader(text)).Decode(&header)
+	// Ignore the error, because a file without a valid header is decoded as a plan below.
+	_ = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff")))).Decode(&header)
 	switch {
 	case header.Lock != "":
 		return nil, 0, strict.Errorf("%s: the history of a scenario contains no plan; rerun with the same -scenario and -seed %d", path, header.Seed)
 	case header.PlanData != nil:
-		before, _, _ := bytes.Cut(text, header.PlanData)
+		before, _, _ := bytes.Cut(data, header.PlanData)
 		// Pad the plan with newlines, so that errors have the line numbers of the file.
 		data = append(bytes.Repeat([]byte("\n"), bytes.Count(before, []byte("\n"))), header.PlanData...)
 		p.Floors.EachFault = 0 // a recorded plan omits this field if it is zero

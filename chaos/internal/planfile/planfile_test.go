@@ -53,21 +53,6 @@ func TestOnlyTheHeaderOfAHistoryIsRead(t *testing.T) {
 	assert.EqualValues(t, 9, seed)
 }
 
-func TestAHistoryInUTF16IsRead(t *testing.T) {
-	const header = `{"format":1,"seed":9,"plan_data":{"nodes":3}}`
-	p, seed, err := Read(planFile(t, "\xff\xfe"+strings.Join(strings.Split(header, ""), "\x00")+"\x00"))
-	require.NoError(t, err)
-	assert.Equal(t, 3, p.Nodes)
-	assert.EqualValues(t, 9, seed)
-}
-
-func TestAFileInAnotherEncodingIsRefused(t *testing.T) {
-	for _, text := range []string{"{\"name\": \"caf\xe9\"}", "{\"format\": 1, \"plan_data\": {\"name\": \"caf\xe9\"}}"} {
-		_, _, err := Read(planFile(t, text))
-		assert.ErrorContains(t, err, "line 1 has an invalid character): save it as UTF-8", "%q", text)
-	}
-}
-
 func TestAFileThatWouldNotDoWhatItSaysIsRefused(t *testing.T) {
 	const noPause = `"traffic": {"hold": {"max": 0}, "think": {"max": 0}}`
 	step := func(fields string) string { return `{"steps": [` + "\n" + `{"nodes": [1], ` + fields + `}]}` }

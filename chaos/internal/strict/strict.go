@@ -15,8 +15,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/quorumlock/redlock/internal/charset"
 )
 
 // MaxSize is the size limit of a file, in bytes.
@@ -47,16 +45,14 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	if len(data) > MaxSize {
 		return Errorf("%s: the file is larger than the limit of %d MiB", f.Name, MaxSize>>20)
 	}
-
-	data, err = charset.Decode(data)
-	if err != nil {
-		return Errorf("%s: %w", f.Name, err)
-	}
 	if json.Valid(data) {
 		data = toYAML(data)
 	}
-	data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // no-break spaces from a web page
-
+	// Leave files with a UTF-16 byte order mark to the YAML library, which decodes them.
+	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		data = bytes.ToValidUTF8(data, []byte("\uFFFD"))             // for example, a comment in Windows-1252
+		data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // no-break spaces from a web page
+	}
 	var root, next yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	switch err := documents.Decode(&root); {
