@@ -148,6 +148,7 @@ func TestAJobThatOutlastsKeepIsReported(t *testing.T) {
 func TestALeftoverKeyBesideAFailedNodeIsNeverASuccessfulSkip(t *testing.T) {
 	for flags, want := range map[string]exit.Code{
 		"":                    exit.Held,
+		"-skip-held":          exit.Held,
 		"-wait 5s":            exit.Held,
 		"-wait 5s -skip-held": exit.NoQuorum,
 		"-wait 2m -skip-held": 0,
