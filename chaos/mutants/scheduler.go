@@ -28,7 +28,7 @@ var randomnessEdits = []Edit{
 	if b := getg().bubble; b != nil {
 		b.draws++
 		x := (b.id<<40 + b.draws) * 0xa0761d6478bd642f
-		hi, lo := math.Mul64(x, x^0xe7037ed1a0b428db)
+		hi, lo := bits.Mul64(x, x^0xe7037ed1a0b428db)
 		return hi ^ lo
 	}
 `},
