@@ -25,8 +25,8 @@ var contentionMutants = []Mutant{
 		Trials: byTest("TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken"), Killers: []string{killTest},
 	},
 	{
-		Name: "far-holder-unseen", Breaks: "on a slow network, an attempt does not wait for the rollback replies that name the holder",
+		Name: "far-holder-unseen", Breaks: "an attempt that has used up its node timeout does not wait for the rollback replies that name the holder",
 		Edits:  []Edit{{"Key.Rollback", "left = timeout", "reached()"}},
-		Trials: byTest("TestAHeldLockIsReportedAsHeldOverASlowNetwork"), Killers: []string{killTest},
+		Trials: byTest("TestDelayedAcquireOfAHeldLockReportsTheHolder"), Killers: []string{killTest},
 	},
 }

@@ -61,7 +61,7 @@ var extensionMutants = []Mutant{
 		Name: "late-yes-of-the-last-extension", Breaks: "a late reply to one extension counts as a vote for the next, which may have a longer TTL",
 		Edits: []Edit{{
 			"Token.record", "if e.Settled {",
-			"if next := s.current; next != nil && next != r && r.Goal == Check && a.Vote == node.VoteYes {\nnext.count(hit(a))\nout = next.advance(out)\n}\nif e.Settled {",
+			"if next := s.next; next != nil && next != r && r.Goal == Check && a.Vote == node.VoteYes {\nnext.count(hit(a))\nout = next.advance(out)\n}\nif e.Settled {",
 		}},
 		Trials: byTest("TestALateYesCountsForItsOwnExtensionOnly"), Killers: []string{killTest},
 	},
