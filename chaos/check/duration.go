@@ -10,6 +10,7 @@ import (
 const (
 	settleTries   = 8               // maximum rounds of a TryAcquire after split votes
 	finishRounds  = 4               // rounds to finish a Resume or to release a failed set
+	extendRounds  = 3               // an extension, and two earlier rounds of its lock
 	realTimeSlack = 4 * time.Second // extra time allowed for every call in real time
 	noScript      = "no-script"     // plan.NoScript
 )
@@ -93,7 +94,7 @@ func (x *index) durations() (wrong Findings) {
 		s := history.Span{From: e.Called, To: e.At}
 		switch e.Kind {
 		case history.Extended:
-			judge(e, s, 3*(x.Timeout+connecting(e.Client, s)+retrying(e.Client, s)), "was extending")
+			judge(e, s, extendRounds*(x.Timeout+connecting(e.Client, s)+retrying(e.Client, s)), "was extending")
 		case history.Released:
 			judge(e, s, releaseLimit(e)+connecting(e.Client, s)+retrying(e.Client, s), "was releasing")
 		}

@@ -42,9 +42,9 @@ func (x *index) upkeep() (wrong Findings) {
 		idle := history.Span{From: u.At}
 		for _, next := range append(u.extensions, history.Span{From: u.ended}) {
 			idle.To = min(next.From, u.ended)
-			// An extension is recorded only when it returns, so a crash shortly afterwards can hide
-			// it.
-			reported := history.Span{From: idle.From, To: idle.To + x.Timeout}
+			// An extension is recorded only when it returns, so a crash before that hides it. Its
+			// requests may first wait for the lock's earlier commands to a slow node.
+			reported := history.Span{From: idle.From, To: idle.To + extendRounds*x.Timeout}
 			if idle.Length() > limit && faultsOf[u.Client].Count(reported) == 0 {
 				f := result(u.Event, fmt.Sprintf("kept %q (token %s) alive, but did not extend it for %v, want an extension every %v", u.Name, short(u.Token), idle.Length(), limit))
 				f.Check, f.From, f.To = CheckUpkeep, idle.From, idle.To
