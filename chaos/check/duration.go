@@ -10,7 +10,7 @@ import (
 const (
 	settleTries   = 8               // maximum rounds of a TryAcquire after split votes
 	finishRounds  = 4               // rounds to finish a Resume or to release a failed set
-	extendRounds  = 3               // an extension, and two earlier rounds of its lock
+	extendRounds  = 3               // rounds of an extension, including two that it may wait for
 	realTimeSlack = 4 * time.Second // extra time allowed for every call in real time
 	noScript      = "no-script"     // plan.NoScript
 )

@@ -28,6 +28,7 @@ func (x *index) upkeep() (wrong Findings) {
 		return Findings{}
 	}
 	_, faultsOf := x.clientFaults()
+	crashesOf := x.crashTimes()
 	for _, u := range x.upkeeps() {
 		if u.Count > 0 || u.Until > 0 {
 			continue // a limited keep-alive may let the lock expire
@@ -42,10 +43,11 @@ func (x *index) upkeep() (wrong Findings) {
 		idle := history.Span{From: u.At}
 		for _, next := range append(u.extensions, history.Span{From: u.ended}) {
 			idle.To = min(next.From, u.ended)
-			// An extension is recorded only when it returns, so a crash before that hides it. Its
-			// requests may first wait for the lock's earlier commands to a slow node.
-			reported := history.Span{From: idle.From, To: idle.To + extendRounds*x.Timeout}
-			if idle.Length() > limit && faultsOf[u.Client].Count(reported) == 0 {
+			hadFault := faultsOf[u.Client].Count(history.Span{From: idle.From, To: idle.To + x.Timeout}) > 0
+			// An extension is recorded only when it returns, so the history lacks an extension that was
+			// in flight at a crash. On a slow node, the extension first waits for earlier commands.
+			mayBeUnrecorded := crashesOf[u.Client].Count(history.Span{From: idle.To, To: idle.To + extendRounds*x.Timeout}) > 0
+			if idle.Length() > limit && !hadFault && !mayBeUnrecorded {
 				f := result(u.Event, fmt.Sprintf("kept %q (token %s) alive, but did not extend it for %v, want an extension every %v", u.Name, short(u.Token), idle.Length(), limit))
 				f.Check, f.From, f.To = CheckUpkeep, idle.From, idle.To
 				wrong.add(f)
@@ -55,6 +57,18 @@ func (x *index) upkeep() (wrong Findings) {
 	}
 	wrong.sort()
 	return wrong
+}
+
+// crashTimes returns the times of each client's crashes.
+func (x *index) crashTimes() overlays[int] {
+	of := overlays[int]{}
+	for i := range x.Events {
+		if e := &x.Events[i]; e.Kind == history.Crash {
+			of.add(e.Client, history.Span{From: e.At, To: e.At})
+		}
+	}
+	of.sort()
+	return of
 }
 
 // upkeeps returns the locks with keep-alive that were released or reported lost.

@@ -27,8 +27,9 @@ func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
 		{"under way at the end, with others that waited for it", 0, alive().releases(400, 1, "a").extends(401, history.WasDone, 399).extends(402, history.WasDone, 310)},
 		{"not kept alive", 0, newStory().asksFor(0, 2, 900).holds(10, 2, "a", 890).loses(800, 2, "a")},
 		{"its client was stopped", 0, alive().fault(20, "pause-client", 0, 1).loses(800, 1, "a")},
-		{"under way at a crash, behind earlier commands", 0, alive().releases(330, 1, "a").fault(430, "crash-client", 0, 1)},
-		{"a crash after any extension would have returned", 1, alive().releases(330, 1, "a").fault(490, "crash-client", 0, 1)},
+		{"possibly in flight at a crash", 0, alive().releases(330, 1, "a").crashes(430, 1)},
+		{"not extended, long before a crash", 1, alive().releases(330, 1, "a").crashes(490, 1)},
+		{"not extended, before a pause", 1, alive().releases(330, 1, "a").fault(430, "pause-client", 0, 1)},
 		{"in real time", 0, alive().with(inRealTime).loses(800, 1, "a")},
 	} {
 		t.Run(test.story, func(t *testing.T) {
