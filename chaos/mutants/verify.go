@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	gobuild "go/build"
+	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -16,19 +18,12 @@ func verify(ctx context.Context, lib *library, mutants []Mutant) error {
 	if _, err := lib.declarations(); err != nil {
 		return err
 	}
-	types, tests := newTypeChecker(lib), testIndex{}
+
+	tests := testIndex{}
+	var fitting []Mutant
 	var errs []error
-	for i := range mutants {
-		m := &mutants[i]
-		files, err := m.files(lib)
-		if err == nil {
-			if err := types.load(ctx, goPackages(files)); err != nil {
-				return err // the unmodified library does not build
-			}
-			if err = types.check(ctx, files); err != nil {
-				err = fmt.Errorf("mutant %s does not compile: %w", m.Name, err)
-			}
-		}
+	for _, m := range mutants {
+		_, _, err := share(lib, []Mutant{m})
 		for _, t := range m.Trials {
 			if missing := tests.find(lib, t); missing != nil {
 				err = errors.Join(err, fmt.Errorf("mutant %s is stale: %w", m.Name, missing))
@@ -36,29 +31,95 @@ func verify(ctx context.Context, lib *library, mutants []Mutant) error {
 		}
 		if err != nil {
 			errs = append(errs, err)
+		} else {
+			fitting = append(fitting, m)
 		}
 	}
+
+	// Otherwise an error in the library would be blamed on every mutant.
+	if err := goBuild(ctx, lib.dir, "./..."); err != nil {
+		return err
+	}
+
+	errs = append(errs, compileErrors(ctx, lib, fitting)...)
 	if len(errs) > 0 {
 		return fmt.Errorf("%d of %d mutants cannot run:\n%w", len(errs), len(mutants), errors.Join(errs...))
 	}
 	return nil
 }
 
-// files returns the changed files in the form in which the mutant is built. The shared form
-// keeps the original functions, so the mutant may remove the last use of an import.
-func (m *Mutant) files(lib *library) (map[string]string, error) {
-	files, shared, err := share(lib, []Mutant{*m})
-	if err != nil || shared[0] {
-		return files, err
+// compileErrors returns an error for each mutant that does not compile. It builds the mutants
+// together, and bisects them only if that fails.
+func compileErrors(ctx context.Context, lib *library, mutants []Mutant) []error {
+	switch err := compile(ctx, lib, mutants); {
+	case err == nil:
+		return nil
+	case len(mutants) == 1:
+		return []error{fmt.Errorf("mutant %s does not compile: %w", mutants[0].Name, err)}
 	}
-	return m.apply(lib)
+
+	half := len(mutants) / 2
+	return append(compileErrors(ctx, lib, mutants[:half]), compileErrors(ctx, lib, mutants[half:])...)
 }
 
-// goPackages returns the sorted directories of the Go files among files.
+// compile builds the mutants as a run does: in the shared program if possible, and otherwise alone.
+func compile(ctx context.Context, lib *library, mutants []Mutant) error {
+	files, shared, err := share(lib, mutants)
+	if err != nil {
+		return err
+	}
+	if err := compileFiles(ctx, lib, files); err != nil {
+		return err
+	}
+
+	for i := range mutants {
+		if shared[i] {
+			continue
+		}
+		if files, err = mutants[i].apply(lib); err != nil {
+			return err
+		}
+		if err := compileFiles(ctx, lib, files); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compileFiles builds the packages of the changed files.
+func compileFiles(ctx context.Context, lib *library, files map[string]string) error {
+	packages := goPackages(files)
+	if len(packages) == 0 {
+		return nil
+	}
+
+	folder, err := os.MkdirTemp("", "redlock-mutants-*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(folder)
+
+	overlay, err := writeOverlay(lib.dir, folder, files, nil)
+	if err != nil {
+		return err
+	}
+	return goBuild(ctx, lib.dir, append([]string{"-overlay", overlay}, packages...)...)
+}
+
+func goBuild(ctx context.Context, module string, args ...string) error {
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build"}, args...)...)
+	cmd.Dir = module
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// goPackages returns the sorted packages of the Go files among files, as relative paths.
 func goPackages(files map[string]string) (dirs []string) {
 	for name := range files {
 		if path.Ext(name) == ".go" {
-			dirs = append(dirs, path.Dir(name))
+			dirs = append(dirs, "./"+path.Dir(name))
 		}
 	}
 	slices.Sort(dirs)
