@@ -16,8 +16,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/load"
 	"github.com/quorumlock/redlock/bench/internal/raw"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -4,7 +4,6 @@ go 1.27.0
 
 require (
 	github.com/ajstarks/svgo v0.0.0-20211024235047-1546f124cd8b
-	github.com/anishathalye/porcupine v1.3.1
 	github.com/hbollon/go-edlib v1.8.0
 	github.com/ory/dockertest/v3 v3.12.0
 	github.com/prometheus/client_golang v1.25.0

@@ -16,7 +16,7 @@
 // could not start or finish, 3 if the machine stalled or the run had too little activity).
 //
 // To test a Go library, use [github.com/quorumlock/redlock/chaos/harness] with the packages driver
-// and scenarios. The module's other packages are the parts from which the suite is built.
+// and scenarios.
 package main
 
 import (

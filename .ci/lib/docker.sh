@@ -4,12 +4,12 @@
 built_images=()
 compose_started=
 
-# build_images [ARGUMENT...] runs chaos/testbed/docker/image and sets $images to the
+# build_images [ARGUMENT...] runs chaos/internal/engine/docker/image and sets $images to the
 # comma-separated names. Images that did not exist before are removed on exit.
 build_images() {
 	local existing name
 	existing=$(docker images --format '{{.Repository}}:{{.Tag}}' redlock-chaos)
-	images=$(chaos/testbed/docker/image "$@")
+	images=$(chaos/internal/engine/docker/image "$@")
 	for name in ${images//,/ }; do
 		grep -qxF "$name" <<<"$existing" || built_images+=("$name")
 	done

@@ -5,7 +5,7 @@ module=github.com/quorumlock/redlock
 
 # The nested modules that are released, each after the modules it imports.
 # shellcheck disable=SC2034 # used by the scripts that source this file
-released=(redlockprom redlockotel redlockgocron chaos bench examples)
+released=(redlockprom redlockotel redlockgocron internal/testbed chaos bench examples)
 
 # use_private_cache switches to a separate module cache, so that unpublished versions never
 # enter the user's. Third-party modules stay in it between runs, which keeps builds cached.

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/port"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/port"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // In one round, clusterCallers goroutines acquire and release clusterPairs distinct locks.

@@ -16,8 +16,8 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/bench/peers/internal/peer"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func longTimeouts(o *redis.Options) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute }

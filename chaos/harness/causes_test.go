@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // simulateOnBusyMachine judges a run as if the machine had stalled for 21 ms in every second.

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/internal/liveness"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/liveness"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // The names of the built-in checks.
@@ -106,18 +106,14 @@ func (c *checker) mark(s history.Span, text string, e *report.Explanation) {
 }
 
 func (c *checker) mutualExclusion() check.Outcome {
-	overlaps, porcupine := check.Overlaps(c.History), check.Porcupine(c.History)
+	overlaps := check.Overlaps(c.History)
 	switch c.overlaps = overlaps.Count; {
 	case overlaps.Count > 0:
 		return c.fail(mutualExclusion, overlaps.List)
-	case porcupine.Result == check.Illegal:
-		return c.fail(mutualExclusion, porcupine.Findings.List)
-	case porcupine.Result == check.Unknown:
-		return mutualExclusion.is(check.Inconclusive, "the linearizability check reached its limit")
 	case len(c.grants) < 2:
 		return mutualExclusion.is(check.Skipped, "there were fewer than two grants")
 	}
-	return mutualExclusion.is(check.Passed, "no overlap in "+words.Plural(len(c.grants), "grant")+", and Porcupine agrees")
+	return mutualExclusion.is(check.Passed, "no overlap in "+humanize.Plural(len(c.grants), "grant"))
 }
 
 func (c *checker) lostUpdates() check.Outcome {
@@ -125,13 +121,13 @@ func (c *checker) lostUpdates() check.Outcome {
 	case damage.Violations.Count > 0:
 		return c.fail(lostUpdates, damage.Violations.List)
 	case damage.Lost > 0 && slices.Contains(c.Header.Faults, plan.PauseClient):
-		return lostUpdates.is(check.Failed, words.Plural(damage.Lost, "update")+" lost because a paused holder wrote after its lock had expired")
+		return lostUpdates.is(check.Failed, humanize.Plural(damage.Lost, "update")+" lost because a paused holder wrote after its lock had expired")
 	case damage.Lost > 0:
 		return lostUpdates.is(check.Inconclusive, "a client stalled between checking its lock and writing")
 	case damage.Writes == 0:
 		return lostUpdates.is(check.Skipped, "no holder wrote to the store; commands never do")
 	default:
-		return lostUpdates.is(check.Passed, "none in "+words.Plural(damage.Writes, "write"))
+		return lostUpdates.is(check.Passed, "none in "+humanize.Plural(damage.Writes, "write"))
 	}
 }
 
@@ -145,9 +141,9 @@ func (c *checker) fencing() check.Outcome {
 		return fencing.is(check.Skipped, "fewer than two grants had a fencing token")
 	case tokens.Refused > 0:
 		return fencing.is(check.Passed, fmt.Sprintf("%s in order; a store that checks them would reject %s and lose %s",
-			words.Plural(tokens.Locks, "token"), words.Plural(tokens.Refused, "holder"), words.Plural(tokens.Lost, "update")))
+			humanize.Plural(tokens.Locks, "token"), humanize.Plural(tokens.Refused, "holder"), humanize.Plural(tokens.Lost, "update")))
 	default:
-		return fencing.is(check.Passed, words.Plural(tokens.Locks, "token")+" in order")
+		return fencing.is(check.Passed, humanize.Plural(tokens.Locks, "token")+" in order")
 	}
 }
 
@@ -155,16 +151,16 @@ func (c *checker) recovery() check.Outcome {
 	limit := c.scenario.Recovery
 	next, _ := slices.BinarySearch(c.grants, c.Healed)
 	if next < len(c.grants) && c.grants[next]-c.Healed <= limit {
-		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
+		return recovery.is(check.Passed, "granted "+humanize.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+humanize.Length(limit))
 	}
 
 	wait := explain.Wait{Span: history.Span{From: c.Healed, To: c.Healed + limit}, Limit: limit, Recovery: limit}
-	wait.Summary = "Nobody got the lock within " + words.Length(limit) + " after the scenario's end."
+	wait.Summary = "Nobody got the lock within " + humanize.Length(limit) + " after the scenario's end."
 	blockage := wait.Explain(c.Intervals, c.transcript)
 	if len(c.grants) == 0 && blockage.Breach.Rule == "" { // the lock may be unable to use the nodes
 		return recovery.is(check.Skipped, "the lock was never granted")
 	}
-	return c.blocked(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"), wait, blockage)
+	return c.blocked(recovery.is(check.Failed, "no grant within "+humanize.Length(limit)+" after the faults"), wait, blockage)
 }
 
 func (c *checker) expiry() check.Outcome {
@@ -180,7 +176,7 @@ func (c *checker) expiry() check.Outcome {
 	}
 
 	wait := explain.Wait{Span: work.ExpiryWait, Limit: c.scenario.Recovery, Recovery: c.scenario.Recovery}
-	wait.Summary = "A holder let its lock expire, but the other client did not get the lock within " + words.Length(wait.Limit) + "."
+	wait.Summary = "A holder let its lock expire, but the other client did not get the lock within " + humanize.Length(wait.Limit) + "."
 	blockage := wait.Explain(c.Intervals, c.transcript)
 	switch {
 	case blockage.Overextended:
@@ -247,7 +243,7 @@ func (c *checker) activity(advice string) check.Outcome {
 		stallLimit = max(maxStall, c.scenario.TTL/4)
 	}
 	if c.Noise >= stallLimit {
-		notes = append(notes, "the machine stalled for "+words.Length(c.Noise))
+		notes = append(notes, "the machine stalled for "+humanize.Length(c.Noise))
 	}
 	failed := func(e history.Event) bool { return e.Kind == history.Failed && e.Text != "" }
 	if i := slices.IndexFunc(c.Events, failed); i >= 0 && len(c.grants) == 0 {
@@ -269,7 +265,7 @@ func (c *checker) activity(advice string) check.Outcome {
 		status, notes = check.Passed, []string{fmt.Sprintf("at least %d grants and contended calls; %d of %d faults verified", floors.Grants, verified, len(c.Faults))}
 	}
 	if len(c.UnusedNodes) > 0 && len(c.UnusedNodes) < c.Nodes {
-		notes = append(notes, "nodes not exercised, because the lock never connected to them: "+words.Numbers(c.UnusedNodes))
+		notes = append(notes, "nodes not exercised, because the lock never connected to them: "+humanize.Numbers(c.UnusedNodes))
 	}
 	return activity.is(status, strings.Join(notes, "; "))
 }

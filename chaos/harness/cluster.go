@@ -8,16 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/keyloss"
-	"github.com/quorumlock/redlock/chaos/internal/launch"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed/chance"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/seeded"
 )
 
 // A Cluster is a set of running nodes, with a fault proxy between every client and every node.
@@ -57,7 +55,7 @@ func start(config Config, newBackend backendFunc) (*Cluster, error) {
 	c := &Cluster{scenario: &s}
 	c.setup = cluster.Setup{Plan: p, Seed: config.Seed, Log: log, Plain: true, Gaps: &c.gaps}
 	if config.Backend == "urls" {
-		p.KeyPrefix = launch.NewKeyPrefix()
+		p.KeyPrefix = cluster.NewKeyPrefix()
 	}
 	nodes, err := newBackend(c.setup)
 	if err != nil {
@@ -73,7 +71,7 @@ func start(config Config, newBackend backendFunc) (*Cluster, error) {
 }
 
 func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
-	return launch.Cluster(c.Backend, c.Servers, s)
+	return cluster.Start(c.Backend, c.Servers, s)
 }
 
 // Resolve checks a configuration without starting or contacting any node. It returns the scenario
@@ -92,7 +90,7 @@ func Resolve(config Config) (Scenario, *plan.Plan, error) {
 		err = config.checkBackend(p)
 	}
 	if err != nil {
-		return Scenario{}, nil, fmt.Errorf("scenario %s: %w", words.Clean(s.Name), err)
+		return Scenario{}, nil, fmt.Errorf("scenario %s: %w", humanize.Clean(s.Name), err)
 	}
 	return *s, p, nil
 }
@@ -149,7 +147,7 @@ func (c *Cluster) Inject(f Fault) (heal func(), err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := targets{dice: chance.Dice(c.setup.Seed).For(uint64(len(c.injected))), turn: len(c.injected)}
+	t := targets{dice: seeded.Dice(c.setup.Seed).For(uint64(len(c.injected))), turn: len(c.injected)}
 	for _, s := range c.injected {
 		if excludes(f.Name, s.Fault) {
 			t.busy = append(t.busy, s.Nodes...)
@@ -213,8 +211,8 @@ func (c *Cluster) passwords() (all []string) {
 func (c *Cluster) needsRedlock() string {
 	for _, name := range c.setup.Plan.Faults() {
 		fault, _ := plan.Find(name)
-		loss := keyloss.Of(name)
-		if fault.On == plan.ClientClocks || loss == keyloss.Locks || loss == keyloss.Counters {
+		loss := plan.LossOf(name)
+		if fault.On == plan.ClientClocks || loss == plan.LossOfLocks || loss == plan.LossOfCounters {
 			return name
 		}
 	}

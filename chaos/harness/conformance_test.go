@@ -13,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/chaos/testbed"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // A wrongLock is a mistake, with the rule that it breaks and the scenario that exposes it.
@@ -91,7 +91,7 @@ func assertTestedAndPassed(t *testing.T, r *harness.Result) {
 
 // skipUnderRace skips a long test that .ci/run runs without the race detector.
 func skipUnderRace(t *testing.T) {
-	if testbed.Race {
+	if race.Enabled {
 		t.Skip("the race detector makes the simulated runs too slow")
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
 )
 
 // A connection gives [Redlock] and [Command] access to the run that calls them. It is passed in the

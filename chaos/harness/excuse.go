@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 const (
@@ -56,9 +56,9 @@ func (c *checker) stallBehindLoss(lost time.Duration) time.Duration {
 func (c *checker) excuseFor(stall time.Duration) string {
 	switch {
 	case stall > 0:
-		return "the machine stalled for " + words.Length(stall)
+		return "the machine stalled for " + humanize.Length(stall)
 	case c.scenario.requiresLiveness() && c.isTooSlowForTTL(), c.isTooSlowForRecovery():
-		return "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
+		return "acquiring and releasing the lock takes " + humanize.Length(time.Duration(c.speed))
 	}
 	return ""
 }
@@ -67,7 +67,7 @@ func (c *checker) excuseFor(stall time.Duration) string {
 // inconclusive. The explanation is kept in either case, because an excuse can hide a real mistake.
 func (c *checker) missed(failure check.Outcome, s history.Span, e *report.Explanation, excuse string) check.Outcome {
 	if c.Noise >= minStall {
-		e.Text += " The machine stalled for up to " + words.Length(c.Noise) + " during this run."
+		e.Text += " The machine stalled for up to " + humanize.Length(c.Noise) + " during this run."
 	}
 	if excuse == "" {
 		c.mark(s, failure.Detail, e)

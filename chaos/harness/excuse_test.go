@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // judgePause judges a run with the default TTL in which node 1 is paused from 1 s to 16 s. Client 1
@@ -64,11 +64,11 @@ func TestAStallOrASlowLockExcusesOnlyWhatItCanExplain(t *testing.T) {
 			r = judgePause(t, test.requirement, stallAt(16500*ms, test.longStall), 0, test.event)
 			assert.Equal(t, Fail, r.Verdict, "a stall after the failure")
 			explanation := r.Summary.Explanation.Text
-			assert.Contains(t, explanation, "The machine stalled for up to "+words.Length(test.longStall))
+			assert.Contains(t, explanation, "The machine stalled for up to "+humanize.Length(test.longStall))
 
 			r = judgePause(t, test.requirement, stallAt(1500*ms, test.longStall), 0, test.event)
 			assert.Equal(t, Inconclusive, r.Verdict)
-			assert.Equal(t, "the machine stalled for "+words.Length(test.longStall)+"; "+failure, r.Reason)
+			assert.Equal(t, "the machine stalled for "+humanize.Length(test.longStall)+"; "+failure, r.Reason)
 			assert.Len(t, r.Checks, 7, "an excused failure names no rule")
 			assert.Contains(t, r.Summary.Explanation.Text, explanation+" This does not count as a failure")
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // Simulate is like Run, but its nodes work in a synctest bubble. Drivers reach them with [Dialer].

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/internal/keyloss"
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
+	"github.com/quorumlock/redlock/internal/testbed/seeded"
 )
 
 // A Fault is one entry in a scenario's fault schedule.
@@ -22,7 +21,7 @@ import (
 // In a scenario, a connection that has lost a message to "partition", "drop-request" or "drop-reply" is
 // closed when that fault ends. After [Cluster.Inject], such a connection stays silent.
 type Fault struct {
-	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill", in any case
+	Name  string        `json:"fault"` // a name that "chaos -list" prints, such as "kill", in any case
 	At    time.Duration `json:"at"`    // when it starts
 	For   time.Duration `json:"for"`   // its length, by default until the end; not for instant faults
 	Every time.Duration `json:"every"` // if not zero, the fault repeats at this interval while it fits
@@ -46,7 +45,7 @@ type Fault struct {
 
 // normalize replaces the fault's name and targets with their canonical spellings.
 func (f *Fault) normalize() {
-	f.Name = strict.Canonical(f.Name, faultNames())
+	f.Name = strictyaml.Canonical(f.Name, faultNames())
 	f.Nodes, f.Clients = canonicalSelector(f.Nodes), canonicalSelector(f.Clients)
 }
 
@@ -68,7 +67,7 @@ func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
 	for _, picked := range []bool{false, true} {
 		for i, f := range faults {
 			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) == picked {
-				errs = append(errs, s.add(f, faultPath(i), chance.Dice(seed).For(uint64(i))))
+				errs = append(errs, s.add(f, faultPath(i), seeded.Dice(seed).For(uint64(i))))
 			}
 		}
 	}
@@ -77,7 +76,7 @@ func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
 
 // add adds a step for each repetition of the fault. path, such as "faults[0].", prefixes the keys
 // in error messages.
-func (s *scheduler) add(f Fault, path string, dice chance.Dice) error {
+func (s *scheduler) add(f Fault, path string, dice seeded.Dice) error {
 	kind, err := f.kind(path)
 	if !kind.Instant && f.Every == 0 {
 		f.For = cmp.Or(f.For, s.Length-f.At)
@@ -96,11 +95,11 @@ func (s *scheduler) add(f Fault, path string, dice chance.Dice) error {
 		}
 		step, err := f.step(s.Plan, kind, path, targets{dice.For(uint64(turn)), turn, busy})
 		if err != nil {
-			return strict.DependsOn(err, inputs...)
+			return strictyaml.DependsOn(err, inputs...)
 		}
 		s.Steps, s.origins = append(s.Steps, step), append(s.origins, origin)
 		if len(s.Steps) > maxSteps {
-			return strict.DependsOn(strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps)), inputs...)
+			return strictyaml.DependsOn(strictyaml.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps)), inputs...)
 		}
 		f.At += cmp.Or(f.Every, s.Length)
 	}
@@ -131,8 +130,8 @@ func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, t targets) (plan
 		s.Clients, clientsErr = t.choose(f.Clients, p.Clients)
 	}
 	return s, errors.Join(
-		strict.DependsOn(strict.At(path+"nodes", nodesErr), "nodes"),
-		strict.DependsOn(strict.At(path+"clients", clientsErr), "clients"),
+		strictyaml.DependsOn(strictyaml.At(path+"nodes", nodesErr), "nodes"),
+		strictyaml.DependsOn(strictyaml.At(path+"clients", clientsErr), "clients"),
 	)
 }
 
@@ -148,17 +147,17 @@ func faultNames() (names []string) {
 func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
 	_, targetsErr := f.step(p, kind, path, targets{})
 	var fencing error
-	if keyloss.Of(kind.Name) == keyloss.Counters && !p.Fencing {
-		fencing = strict.At(path+"fault", fmt.Errorf(`%s needs "redlock: {fencing: true}"`, f.Name))
+	if plan.LossOf(kind.Name) == plan.LossOfCounters && !p.Fencing {
+		fencing = strictyaml.At(path+"fault", fmt.Errorf(`%s needs "redlock: {fencing: true}"`, f.Name))
 	}
 	return errors.Join(
 		fits(path+"at", f.At, 0, p.Length-time.Millisecond, p),
-		strict.DependsOn(f.checkFor(p, kind, path), path+"fault"),
+		strictyaml.DependsOn(f.checkFor(p, kind, path), path+"fault"),
 		f.checkEvery(p, path),
 		checkSpelling(path+"nodes", f.Nodes, nodeWords),
 		checkSpelling(path+"clients", f.Clients, clientWords),
 		targetsErr,
-		strict.DependsOn(fencing, "redlock.fencing"),
+		strictyaml.DependsOn(fencing, "redlock.fencing"),
 	)
 }
 
@@ -167,31 +166,31 @@ func fits(key string, value, least, most time.Duration, p *plan.Plan) error {
 	if least <= value && value <= most {
 		return nil
 	}
-	return strict.DependsOn(strict.At(key, fmt.Errorf("got %v, want %v to %v, because the duration is %v", value, least, most, p.Length)), "duration")
+	return strictyaml.DependsOn(strictyaml.At(key, fmt.Errorf("got %v, want %v to %v, because the duration is %v", value, least, most, p.Length)), "duration")
 }
 
 func (f Fault) checkFor(p *plan.Plan, kind plan.Fault, path string) error {
 	switch {
 	case kind.Instant && f.For != 0:
-		return strict.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
+		return strictyaml.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
 	case kind.Instant:
 		return nil
 	case f.For == 0 && f.Every != 0:
-		return strict.At(path+"for", errors.New("a fault that repeats needs this key"))
+		return strictyaml.At(path+"for", errors.New("a fault that repeats needs this key"))
 	case f.Name == plan.RestartLate && f.For <= p.MaxTTL():
 		err := fmt.Errorf("got %v, want more than the TTL; or use %s", f.For, plan.RestartForget)
-		return strict.DependsOn(strict.At(path+"for", err), "ttl", "duration", path+"at")
+		return strictyaml.DependsOn(strictyaml.At(path+"for", err), "ttl", "duration", path+"at")
 	}
-	return strict.DependsOn(fits(path+"for", f.For, time.Millisecond, p.Length-f.At, p), path+"at")
+	return strictyaml.DependsOn(fits(path+"for", f.For, time.Millisecond, p.Length-f.At, p), path+"at")
 }
 
 func (f Fault) checkEvery(p *plan.Plan, path string) error {
 	switch {
 	case f.Every == 0 && (f.Nodes == "rolling" || f.Clients == "rolling"):
-		return strict.At(path+"every", errors.New("a rolling fault needs an interval"))
+		return strictyaml.At(path+"every", errors.New("a rolling fault needs an interval"))
 	case f.Every != 0 && (f.Every <= f.For || f.Every > p.Length-f.end()):
 		err := fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, p.Length)
-		return strict.DependsOn(strict.At(path+"every", err), "duration", path+"at", path+"for")
+		return strictyaml.DependsOn(strictyaml.At(path+"every", err), "duration", path+"at", path+"for")
 	}
 	return nil
 }
@@ -200,7 +199,7 @@ func (f Fault) checkEvery(p *plan.Plan, path string) error {
 func (f Fault) kind(path string) (plan.Fault, error) {
 	kind, ok := plan.Find(f.Name)
 	if !ok {
-		return kind, strict.OneOf(path+"fault", f.Name, faultNames())
+		return kind, strictyaml.OneOf(path+"fault", f.Name, faultNames())
 	}
 	var errs []error
 	for _, p := range []struct {
@@ -214,19 +213,19 @@ func (f Fault) kind(path string) (plan.Fault, error) {
 		{"clients", f.Clients != "", false, kind.On.OfClients() || kind.On == plan.Messages},
 	} {
 		if p.needs && !p.given {
-			errs = append(errs, strict.At(path+p.key, fmt.Errorf("%s needs this key", f.Name)))
+			errs = append(errs, strictyaml.At(path+p.key, fmt.Errorf("%s needs this key", f.Name)))
 		}
 		if p.given && !p.needs && !p.allows {
-			errs = append(errs, strict.At(path+p.key, fmt.Errorf("%s does not use this key", f.Name)))
+			errs = append(errs, strictyaml.At(path+p.key, fmt.Errorf("%s does not use this key", f.Name)))
 		}
 	}
 	switch { // no fault uses more than one of these parameters
 	case f.By < 0 && f.Name != plan.ClockJump && f.Name != plan.ClientClockJump:
-		errs = append(errs, strict.At(path+"by", fmt.Errorf("got %v, want a positive duration", f.By)))
+		errs = append(errs, strictyaml.At(path+"by", fmt.Errorf("got %v, want a positive duration", f.By)))
 	case f.Rate == 1:
-		errs = append(errs, strict.At(path+"rate", errors.New("a rate of 1 changes nothing")))
+		errs = append(errs, strictyaml.At(path+"rate", errors.New("a rate of 1 changes nothing")))
 	case strings.ContainsAny(f.Reply, "\r\n"):
-		errs = append(errs, strict.At(path+"reply", errors.New("want a single line")))
+		errs = append(errs, strictyaml.At(path+"reply", errors.New("want a single line")))
 	}
 	return kind, errors.Join(append(errs, within(path+"rate", cmp.Or(f.Rate, 1), 0.01, 100))...)
 }

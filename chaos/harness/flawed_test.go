@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/inject"
+	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 )
 
 // flaws are the bugs of a small Redlock implementation. The zero value is a correct lock.

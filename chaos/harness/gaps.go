@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // gaps collects the features that a lock tried to use and the embedded backend lacks.
@@ -47,5 +47,5 @@ func (g *gaps) optionalAdvice() string {
 	if len(g.optional) == 0 {
 		return ""
 	}
-	return "the embedded backend lacks " + words.Listed(g.optional) + ", so try -backend process"
+	return "the embedded backend lacks " + humanize.Listed(g.optional) + ", so try -backend process"
 }

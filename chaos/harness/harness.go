@@ -34,12 +34,12 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/internal/publish"
-	"github.com/quorumlock/redlock/chaos/internal/stall"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/timeline"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/stall"
 )
 
 // A Config describes a run.
@@ -116,7 +116,7 @@ func run(ctx context.Context, config Config, newBackend backendFunc) (_ *Result,
 	if folder == nil {
 		result.Summary = report.Summarize(input)
 	} else {
-		result.Summary, err = publish.Write(folder, input)
+		result.Summary, err = folder.Write(input, timeline.Write)
 	}
 	return result, err
 }

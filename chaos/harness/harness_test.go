@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // An idleLocker uses no node and never grants, so its verdict is the same on a machine of any speed.

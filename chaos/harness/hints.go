@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // hints returns notes about suspicious behavior that fails no check, separated by semicolons, or "".
@@ -55,7 +55,7 @@ func (c *checker) expiredGrants() string {
 	if count == 0 {
 		return ""
 	}
-	return words.Plural(count, "acquire call") + " succeeded with no validity left"
+	return humanize.Plural(count, "acquire call") + " succeeded with no validity left"
 }
 
 // tinyClaims returns a note if a library never claimed even a hundredth of the TTL, and otherwise "". Such
@@ -71,7 +71,7 @@ func (c *checker) tinyClaims() string {
 	if len(c.claims) == 0 || longest >= c.scenario.TTL/100 {
 		return ""
 	}
-	return "no validity exceeded " + words.Length(longest) + "; check the unit that the driver reports"
+	return "no validity exceeded " + humanize.Length(longest) + "; check the unit that the driver reports"
 }
 
 // constantFailure returns a note with the first error if all calls of a kind failed, and otherwise "". No

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/internal/liveness"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/liveness"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // required runs the checks that the scenario requires.
@@ -42,22 +42,22 @@ func (c *checker) availability() check.Outcome {
 	}
 	long := c.longOutages()
 	if len(long) == 0 {
-		return availability.is(check.Inconclusive, "no fault of a minority lasted "+words.Length(c.longOutage())+
+		return availability.is(check.Inconclusive, "no fault of a minority lasted "+humanize.Length(c.longOutage())+
 			"; only a verified fault that affects all clients counts. Lengthen a fault, or raise the TTL of a shipped scenario")
 	}
 	if i := slices.IndexFunc(long, func(o liveness.Outage) bool { return !o.Granted }); i >= 0 {
 		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but no wait reached the limit")
 	}
 	return availability.is(check.Passed, fmt.Sprintf("the longest wait during a fault of a minority was %s; the limit is %s",
-		words.Length(longestWait), words.Length(c.waitLimit())))
+		humanize.Length(longestWait), humanize.Length(c.waitLimit())))
 }
 
 // unavailable returns the outcome for an outage whose wait exceeds the limit.
 func (c *checker) unavailable(o liveness.Outage) check.Outcome {
-	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
+	text := "nobody got the lock for " + humanize.Length(o.Wait.Length()) + " during " + describe(o)
 	wait := explain.Wait{Span: o.Wait, Limit: c.waitLimit(), Recovery: c.scenario.Recovery, DuringOutage: true, Stalls: c.stalls}
-	wait.Summary = "Nobody got the lock for " + words.Length(wait.Length()) + ", although a majority of the nodes had no fault." +
-		" The limit is " + words.Length(wait.Limit) + ": the TTL plus the scenario's recovery time."
+	wait.Summary = "Nobody got the lock for " + humanize.Length(wait.Length()) + ", although a majority of the nodes had no fault." +
+		" The limit is " + humanize.Length(wait.Limit) + ": the TTL plus the scenario's recovery time."
 	return c.blocked(availability.is(check.Failed, text), wait, wait.Explain(c.Intervals, c.transcript))
 }
 
@@ -120,7 +120,7 @@ func (c *checker) retention() check.Outcome {
 	}
 	if losses := liveness.Losses(c.Intervals); len(losses) > 0 {
 		first := losses[0]
-		text := history.Owner(first.Client) + " lost the lock at " + words.About(first.To, c.End)
+		text := history.Owner(first.Client) + " lost the lock at " + humanize.About(first.To, c.End)
 		if len(losses) > 1 {
 			text += fmt.Sprintf(", the first of %d losses", len(losses))
 		}
@@ -132,5 +132,5 @@ func (c *checker) retention() check.Outcome {
 	if exposed == 0 && len(c.Faults) > 0 {
 		return retention.is(check.Inconclusive, "no hold overlapped a fault that its holder could survive; raise hold, or repeat the fault")
 	}
-	return retention.is(check.Passed, "no holder lost the lock; "+words.Plural(exposed, "hold")+" overlapped a fault")
+	return retention.is(check.Passed, "no holder lost the lock; "+humanize.Plural(exposed, "hold")+" overlapped a fault")
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
 )
 
 // The values of [Scenario.Require].
@@ -24,7 +24,7 @@ var requirements = []string{requireGrants, requireHolds, requireValidity}
 func canonicalRequire(list string) string {
 	var items []string
 	for item := range strings.SplitSeq(list, ",") {
-		items = append(items, strict.Canonical(item, requirements))
+		items = append(items, strictyaml.Canonical(item, requirements))
 	}
 	return strings.Join(items, ",")
 }
@@ -45,7 +45,7 @@ func (s *Scenario) checkRequire() error {
 		return nil
 	}
 	for item := range strings.SplitSeq(s.Require, ",") {
-		if err := strict.OneOf("require", item, requirements); err != nil {
+		if err := strictyaml.OneOf("require", item, requirements); err != nil {
 			return err
 		}
 	}
@@ -54,10 +54,10 @@ func (s *Scenario) checkRequire() error {
 		return nil
 	case s.Nodes < 3:
 		err := errors.New("grants needs at least three nodes, so that a minority can fail")
-		return strict.DependsOn(strict.At("require", err), "nodes")
+		return strictyaml.DependsOn(strictyaml.At("require", err), "nodes")
 	case s.Recovery < guards:
 		err := fmt.Errorf("grants needs a recovery of at least %v, because the guards may delay a grant for that long", guards)
-		return strict.DependsOn(strict.At("require", err), "recovery", "redlock.restart_guard", "redlock.loss_guard")
+		return strictyaml.DependsOn(strictyaml.At("require", err), "recovery", "redlock.restart_guard", "redlock.loss_guard")
 	}
 	return nil
 }

@@ -6,14 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/internal/publish"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // A Verdict is the overall result of a run.
@@ -38,13 +36,13 @@ type Result struct {
 	// If a failure proves that the lock breaks a rule of Redlock, a failed check follows whose name
 	// is "rule: " and that rule. If a conformance scenario could not have exposed a mistake against
 	// its rule, a skipped check with such a name follows instead.
-	Checks []check.Outcome
+	Checks []Outcome
 
 	// NeededTTL is a TTL with which the lock should get a verdict, if the run was inconclusive and
 	// the lock is too slow for the scenario's TTL. Otherwise it is zero.
 	NeededTTL time.Duration
 
-	Summary report.Summary // the counts and latencies, as in summary.json
+	Summary Summary // the counts and latencies, as in summary.json
 	History *history.History
 }
 
@@ -86,8 +84,8 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	expectsViolation := s.Expect == expectViolation
 	// An excused failure comes first, because it says more than any other inconclusive check.
 	decision, reason := decide(safety, slices.Concat(checks.excused, others), expectsViolation)
-	status := verdict.Status(decision)
-	r := &Result{Verdict: Verdict(verdict.Word(status)), Reason: reason, Checks: slices.Concat(safety, others), History: h}
+	status := check.ExitStatus(decision)
+	r := &Result{Verdict: Verdict(check.ExitWord(status)), Reason: reason, Checks: slices.Concat(safety, others), History: h}
 	note := func(applies bool, text string) {
 		if applies {
 			r.Reason += "; " + text
@@ -99,7 +97,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		outlasted := slices.ContainsFunc(checks.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL })
 		untested := checks.untestedNodes()
 		note(hint != "", hint)
-		note(len(untested) > 0, "nodes whose failure was not tested: "+words.Numbers(untested))
+		note(len(untested) > 0, "nodes whose failure was not tested: "+humanize.Numbers(untested))
 		note(len(p.Steps) == 0, "the scenario has no faults")
 		note(s.Hold.Min > s.TTL && !outlasted, "no hold outlasted the TTL")
 		note(len(h.UnusedNodes) > 0, fmt.Sprintf("the lock used only %d of %d nodes", p.Nodes-len(h.UnusedNodes), p.Nodes))
@@ -121,8 +119,8 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	note(rec.scaled, fmt.Sprintf("scaled to a TTL of %v", s.TTL))
 	input := report.Run{
 		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),
-		Marks: publish.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
-		Stderr: rec.work.Stderr, Commit: publish.Commit(), Explanation: checks.explanation,
+		Marks: report.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
+		Stderr: rec.work.Stderr, Commit: report.Commit(), Explanation: checks.explanation,
 		Pace:        hint, // the terminal shows only the start of the reason
 		Description: s.Description,
 	}

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/assume"
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/assumptions"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
 	"github.com/quorumlock/redlock/chaos/scenarios"
 )
 
@@ -39,7 +39,7 @@ type Scenario struct {
 
 	// Hold is how long a client keeps the lock. The default is 1% to 10% of the TTL. A file gives
 	// min and max, a range such as "100ms-500ms", or one duration for a fixed hold.
-	Hold plan.Span `json:"hold"`
+	Hold Span `json:"hold"`
 
 	// Duration is the time within which all faults end. The default is 10 s, or longer if the
 	// faults need it or if a TTL and four holds, each delayed by any loss guard, would not fit after
@@ -122,10 +122,10 @@ var expectations = []string{expectSafe, expectViolation}
 func Load(name string) (Scenario, error) {
 	r, err := open(name)
 	if err != nil {
-		return Scenario{}, strict.Errorf("%w", err)
+		return Scenario{}, strictyaml.Errorf("%w", err)
 	}
 	defer r.Close()
-	file := strict.File{Name: name}
+	file := strictyaml.File{Name: name}
 	s := Scenario{Name: strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))}
 	file.Validate = func() error {
 		s.Faults = s.Faults[:min(len(s.Faults), maxSteps+1)] // enough to report that there are too many
@@ -133,7 +133,7 @@ func Load(name string) (Scenario, error) {
 		_, err := s.withDefaults().compile(1)
 		return errors.Join(s.checkGiven(&file), err)
 	}
-	if err := strict.Decode(&file, r, &s); err != nil {
+	if err := strictyaml.Decode(&file, r, &s); err != nil {
 		return Scenario{}, err
 	}
 	return s, nil
@@ -141,7 +141,7 @@ func Load(name string) (Scenario, error) {
 
 // normalize replaces words and lists with their canonical spellings.
 func (s *Scenario) normalize() {
-	s.Expect = strict.Canonical(s.Expect, expectations)
+	s.Expect = strictyaml.Canonical(s.Expect, expectations)
 	s.Require = canonicalRequire(s.Require)
 	s.Faults = slices.Clone(s.Faults) // the caller of Run owns the original
 	for i := range s.Faults {
@@ -150,10 +150,10 @@ func (s *Scenario) normalize() {
 }
 
 // checkGiven rejects a file without faults, and values that a default would silently replace.
-func (s *Scenario) checkGiven(file *strict.File) error {
+func (s *Scenario) checkGiven(file *strictyaml.File) error {
 	var errs []error
 	if s.Faults == nil {
-		errs = append(errs, strict.At("faults", errors.New(`the list is missing; write "faults: []" for a run without faults`)))
+		errs = append(errs, strictyaml.At("faults", errors.New(`the list is missing; write "faults: []" for a run without faults`)))
 	}
 	isZero := map[string]bool{
 		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
@@ -166,7 +166,7 @@ func (s *Scenario) checkGiven(file *strict.File) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(isZero)) {
 		if isZero[key] && file.Has(key) {
-			errs = append(errs, strict.At(key, errors.New("must not be zero or empty; omit the key to use its default")))
+			errs = append(errs, strictyaml.At(key, errors.New("must not be zero or empty; omit the key to use its default")))
 		}
 	}
 	return errors.Join(errs...)
@@ -211,7 +211,7 @@ func (s Scenario) withDefaults() *Scenario {
 func (s *Scenario) check() error {
 	var lossGuard error
 	if s.Redlock.LossGuard != 0 && s.Nodes == 1 {
-		lossGuard = strict.At("redlock.loss_guard", errors.New("needs at least two nodes"))
+		lossGuard = strictyaml.At("redlock.loss_guard", errors.New("needs at least two nodes"))
 	}
 	return errors.Join(
 		within("nodes", s.Nodes, 1, maxNodes),
@@ -227,7 +227,7 @@ func (s *Scenario) check() error {
 		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour, "hold", "redlock.restart_guard", "redlock.loss_guard"),
 		within("min_grants", s.MinGrants, 2, 1_000_000),
 		s.checkRequire(),
-		strict.OneOf("expect", s.Expect, expectations),
+		strictyaml.OneOf("expect", s.Expect, expectations),
 	)
 }
 
@@ -243,11 +243,11 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		RestartGuard: s.Redlock.RestartGuard, LossGuard: s.Redlock.LossGuard, Fencing: s.Redlock.Fencing,
 		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
-	if err := strict.Join(s.check(), schedule(s.Faults, p, seed)); err != nil {
+	if err := strictyaml.Join(s.check(), schedule(s.Faults, p, seed)); err != nil {
 		return nil, err
 	}
-	if broken := assume.Broken(p); len(broken) > 0 {
-		p.Class, p.Breaks = history.OutOfModel, assume.Describe(broken)
+	if broken := assumptions.Broken(p); len(broken) > 0 {
+		p.Class, p.Breaks = history.OutOfModel, assumptions.Describe(broken)
 	}
 	return p, nil
 }
@@ -258,5 +258,5 @@ func within[T cmp.Ordered](key string, value, least, most T, inputs ...string) e
 	if least <= value && value <= most {
 		return nil
 	}
-	return strict.DependsOn(strict.At(key, fmt.Errorf("got %v, want %v to %v", value, least, most)), inputs...)
+	return strictyaml.DependsOn(strictyaml.At(key, fmt.Errorf("got %v, want %v to %v", value, least, most)), inputs...)
 }

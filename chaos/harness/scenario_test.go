@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
 )
 
 const fullScenario = `# Every key, and a comment with an é.
@@ -275,7 +275,7 @@ func TestUnambiguousFormsLoadAsTheirCanonicalForm(t *testing.T) {
 		"faults: [{fault: Crash Client, clients: Holder}]":   "faults: [{fault: crash-client, clients: holder}]",
 	} {
 		var want Scenario
-		require.NoError(t, strict.Decode(&strict.File{}, strings.NewReader(canonical), &want))
+		require.NoError(t, strictyaml.Decode(&strictyaml.File{}, strings.NewReader(canonical), &want))
 		want.Name = "s"
 		got, err := load(t, typed)
 		require.NoError(t, err, typed)
@@ -390,7 +390,7 @@ func TestAnEncodedScenarioLoadsUnchanged(t *testing.T) {
 		s, err := load(t, text)
 		require.NoError(t, err)
 		var encoded strings.Builder
-		require.NoError(t, strict.Encode(&encoded, &s))
+		require.NoError(t, strictyaml.Encode(&encoded, &s))
 		assert.Contains(t, encoded.String(), want)
 		again, err := load(t, encoded.String())
 		require.NoError(t, err)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // WithTTL returns a copy of the scenario that has the given TTL. If Scale is set, all other times
@@ -77,19 +77,19 @@ func (c *Config) fit(s speed) (scaled bool) {
 	if needed <= ttl {
 		return false
 	}
-	took := words.Length(time.Duration(s))
+	took := humanize.Length(time.Duration(s))
 	if !c.Scenario.Scale || c.Scenario.TTL != 0 {
 		c.log("Acquiring and releasing the lock takes %s, so the TTL of %v may be too short for a verdict. A TTL of %v would do.", took, ttl, needed)
 		return false
 	}
 	c.Scenario = c.Scenario.WithTTL(needed)
 	c.log("Acquiring and releasing the lock takes %s, so all times of the scenario are scaled by %s: the TTL is %v and the duration is %v.",
-		took, words.Digits(float64(needed)/float64(ttl)), needed, c.Scenario.Duration)
+		took, humanize.Digits(float64(needed)/float64(ttl)), needed, c.Scenario.Duration)
 	return true
 }
 
 func (c *Config) log(format string, args ...any) {
 	if c.Log != nil {
-		fmt.Fprintln(c.Log, words.Paragraph("", fmt.Sprintf(format, args...)))
+		fmt.Fprintln(c.Log, humanize.Paragraph("", fmt.Sprintf(format, args...)))
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/scenarios"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
+	"github.com/quorumlock/redlock/internal/testbed/seeded"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -23,11 +23,11 @@ var (
 func canonicalSelector(selector string) string {
 	var items []string
 	for item := range strings.SplitSeq(selector, ",") {
-		from, to := strict.Range(strings.TrimSpace(item))
+		from, to := strictyaml.Range(strings.TrimSpace(item))
 		first, _ := strconv.Atoi(from)
 		last, _ := strconv.Atoi(to)
 		if first < 1 || last < first || last > maxClients {
-			items = append(items, strict.Canonical(item, clientWords))
+			items = append(items, strictyaml.Canonical(item, clientWords))
 			continue
 		}
 		for i := first; i <= last; i++ {
@@ -39,15 +39,15 @@ func canonicalSelector(selector string) string {
 
 // checkSpelling returns an error if the selector resembles one of the words but is not among them.
 func checkSpelling(path, selector string, words []string) error {
-	if len(strict.Nearest(selector, words)) == 0 {
+	if len(strictyaml.Nearest(selector, words)) == 0 {
 		return nil
 	}
-	return strict.OneOf(path, selector, words)
+	return strictyaml.OneOf(path, selector, words)
 }
 
 // targets chooses the nodes or clients for one repetition of a fault.
 type targets struct {
-	dice chance.Dice
+	dice seeded.Dice
 	turn int   // the number of earlier repetitions
 	busy []int // nodes that already have a server fault
 }

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
 // A precondition is a situation that a conformance scenario must reach before it can expose a mistake. A

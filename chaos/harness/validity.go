@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/explain"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // noRemaining is the reason for skipping a check that needs the validity of a driver's process.
@@ -42,7 +42,7 @@ func (c *checker) validity() check.Outcome {
 	rate := c.scenario.clockRate()
 	if slices.ContainsFunc(c.claims, func(claim explain.Claim) bool { return claim.Excess() > 0 }) {
 		claim, explanation, breach := explain.Overstated(c.Intervals, c.transcript, c.claims)
-		text := fmt.Sprintf("%s claimed %s more than its keys can last at a clock rate of %v", history.Owner(claim.Client), words.Length(claim.Excess()), rate)
+		text := fmt.Sprintf("%s claimed %s more than its keys can last at a clock rate of %v", history.Owner(claim.Client), humanize.Length(claim.Excess()), rate)
 		c.mark(claim.Call, text, explanation)
 		c.breaches = append(c.breaches, breach)
 		return validity.is(check.Failed, text)
@@ -51,7 +51,7 @@ func (c *checker) validity() check.Outcome {
 	if call := c.undelayedCall(); call != "" {
 		return validity.is(check.Inconclusive, "no "+call+" succeeded while replies were delayed; the delay must fit within the lock's node timeout")
 	}
-	return validity.is(check.Passed, fmt.Sprintf("%s fit the keys' lifetime at a clock rate of %v", words.Plural(len(c.claims), "claim"), rate))
+	return validity.is(check.Passed, fmt.Sprintf("%s fit the keys' lifetime at a clock rate of %v", humanize.Plural(len(c.claims), "claim"), rate))
 }
 
 // undelayedCall returns "acquisition" or "extension" if the scenario delays replies, but such calls

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
 func requiringValidity(faults ...harness.Fault) harness.Scenario {

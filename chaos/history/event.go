@@ -1,9 +1,7 @@
-// Package history is the part of the chaos suite that records a chaos run as a list of events:
+// Package history records a chaos run as a list of events:
 // client calls and lock holds, the keys that nodes stored, and injected faults. All events are
 // stamped in "true time", the time since the start of the run on a reference clock that clock
 // faults do not affect. The history is the only input of checks and reports.
-//
-// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package history
 
 import "time"

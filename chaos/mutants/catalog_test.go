@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 func TestCrashClassifiesTheOutputOfAProcess(t *testing.T) {
@@ -60,7 +60,7 @@ func TestEveryMutantHasAUniqueNameAndValidTrials(t *testing.T) {
 				require.NotEmpty(t, trial.Package, m.Name)
 				continue
 			}
-			maker, ok := plan.Named(trial.Plan)
+			maker, ok := catalog.Named(trial.Plan)
 			require.True(t, ok, "%s: %s", m.Name, trial)
 			p := maker.Make(1, nodes)
 			if !slices.Equal(m.Killers, []string{check.CheckLook}) { // CheckLook applies even if an assumption is broken

@@ -1,4 +1,4 @@
-// Command mutants is the part of the chaos suite that does mutation testing. It injects bugs
+// Command mutants does mutation testing. It injects bugs
 // (mutants) into the library, one at a time, and checks that the test suite detects (kills) each of
 // them. A surviving mutant shows a gap in the suite.
 //

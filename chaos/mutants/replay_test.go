@@ -33,7 +33,7 @@ func TestTheSameSeedMakesTheSameHistoryWithoutPreemption(t *testing.T) {
 	require.NoError(t, err)
 
 	const test = "TestTheSameSeedMakesTheSameHistory"
-	out, err := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-v", "-run", test, "../sim", "-sim.repeat=10").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "go", "test", "-overlay", overlay, "-vet=off", "-v", "-run", test, "../internal/ourlock/sim", "-sim.repeat=10").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: "+test+" ")
 }

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // An outcome is the result for a mutant.
@@ -39,7 +39,7 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	if s.check {
-		fmt.Fprintf(s.out, "PASS: %d of %s applied and compiled; none was run\n", len(s.mutants), words.Plural(len(s.mutants), "mutant"))
+		fmt.Fprintf(s.out, "PASS: %d of %s applied and compiled; none was run\n", len(s.mutants), humanize.Plural(len(s.mutants), "mutant"))
 		return exitAllKilled, nil
 	}
 	folder, err := os.MkdirTemp("", "redlock-mutants-*")

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 )
 
 // Fake time alone does not make a trial reproducible. The runtime fires simultaneous timers,

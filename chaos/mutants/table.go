@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 const line = "%-34s  %-18s  %-18s  %9s  %6s\n"
@@ -54,7 +54,7 @@ func (s *settings) conclude(outcomes []outcome, took time.Duration) int {
 			missed++
 		}
 	}
-	summary := fmt.Sprintf("%d of %s killed", killed, words.Plural(len(outcomes), "mutant"))
+	summary := fmt.Sprintf("%d of %s killed", killed, humanize.Plural(len(outcomes), "mutant"))
 	took = took.Round(time.Second)
 	if killed < len(outcomes) {
 		fmt.Fprintf(s.out, "\nFAIL: %s, %d survived, %d not reached (%v)\n", summary, len(outcomes)-killed-missed, missed, took)

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 )
 
 // firstPassSeeds is the number of seeds that a mutant runs of each plan before it runs the
@@ -100,7 +100,7 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ch
 			return err
 		}
 	}
-	if maker, _ := plan.Named(r.trial.Plan); maker.Make(1, nodes).KeepsPace && r.rates.TooSlow() {
+	if maker, _ := catalog.Named(r.trial.Plan); maker.Make(1, nodes).KeepsPace && r.rates.TooSlow() {
 		cost, _ := r.rates.Cost()
 		r.add(counts, 0, fmt.Sprintf("faults on a minority of nodes reduced throughput by %.0f %%", 100*cost), check.CheckRate)
 	}

@@ -27,7 +27,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/postgres"
+	"github.com/quorumlock/redlock/internal/testbed/postgres"
 )
 
 // scenarioTimeout is the timeout of the scenario, which normally takes about 10 seconds.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/postgres"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/examples/settlement/sandbox"
+	"github.com/quorumlock/redlock/internal/testbed/postgres"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // The simulated timing expires locks by advancing the clocks, so no timeout depends on real time.

@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 // errForbidden means that a server took a step that the guards must prevent.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/command"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // runWorkload runs the workload scenario, and checks that the password "secret" is not disclosed.

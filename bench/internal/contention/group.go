@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 // A Size is the number of processes, of clients per process and of goroutines per client. Each

@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/report"
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 // childConfig is the argument of a child process.

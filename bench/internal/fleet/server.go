@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // A server is a redis-server process. It tracks the size of its own commands and their replies, so

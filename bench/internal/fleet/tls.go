@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // A TLSFleet is a Fleet whose servers also accept TLS connections.

@@ -16,7 +16,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 // A Relay is a running relay process. It is not safe for concurrent use.

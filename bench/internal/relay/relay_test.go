@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/relay"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 func TestRelayReachesEachTargetNoSoonerThanTheRTT(t *testing.T) {

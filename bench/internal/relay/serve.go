@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 const role = "delay-relay"

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/bench/internal/fleet"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 func TestHandshakesAreCountedAfterAPause(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 const simulatorRole = "workload-simulator"

@@ -14,7 +14,6 @@ import (
 	"github.com/quorumlock/redlock/bench/peers/internal/peer"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // libraries returns the drivers to compare in a scenario.
@@ -35,7 +34,7 @@ func libraries(s harness.Scenario) map[string]driver.Driver {
 		// Without deadlines, every call waits for a hung node until go-redis's own timeouts end it.
 		drivers["redsync, no deadlines"] = peer.Redsync(nil)
 	}
-	if slices.ContainsFunc(s.Faults, func(f harness.Fault) bool { return f.Name == plan.PauseClient }) {
+	if slices.ContainsFunc(s.Faults, func(f harness.Fault) bool { return f.Name == "pause-client" }) {
 		drivers["redlock, fencing"] = harness.Redlock(&redlock.Options{Fencing: true})
 	}
 	return drivers

@@ -5,21 +5,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/report"
 )
 
 // A run holds the results of one library in one scenario with one seed. It omits the harness's
 // verdict, because that is PASS even for a violation if the scenario expects the violation.
 type run struct {
-	Scenario     string          `json:"scenario"`
-	Library      string          `json:"library"`
-	Seed         uint64          `json:"seed"`
-	Checks       []check.Outcome `json:"checks"`
-	Counts       report.Counts   `json:"counts"`
-	Faults       []report.Attack `json:"faults"`
-	DuringFaults int             `json:"grants_during_faults"` // while at least one fault was active
+	Scenario     string                 `json:"scenario"`
+	Library      string                 `json:"library"`
+	Seed         uint64                 `json:"seed"`
+	Checks       []harness.Outcome      `json:"checks"`
+	Counts       harness.Counts         `json:"counts"`
+	Faults       []harness.FaultSummary `json:"faults"`
+	DuringFaults int                    `json:"grants_during_faults"` // while at least one fault was active
 }
 
 func newRun(library string, result *harness.Result) run {
@@ -34,9 +32,9 @@ func (r *run) result() string {
 	var failed, inconclusive []string
 	for _, c := range r.Checks {
 		switch c.Status {
-		case check.Failed:
+		case harness.CheckFailed:
 			failed = append(failed, c.Name)
-		case check.Inconclusive:
+		case harness.CheckInconclusive:
 			inconclusive = append(inconclusive, strings.Split(c.Detail, "; ")[0]) // the first cause
 		}
 	}
@@ -69,7 +67,7 @@ func table(runs []run) string {
 	// fencing check, which shows how many of them the tokens would have prevented.
 	for _, r := range runs {
 		for _, c := range r.Checks {
-			if c.Name == "fencing" && c.Status == check.Passed {
+			if c.Name == "fencing" && c.Status == harness.CheckPassed {
 				text += fmt.Sprintf("\n%s (%s, seed %d): %s.\n", r.Library, r.Scenario, r.Seed, c.Detail)
 			}
 		}

@@ -6,10 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/report"
 )
 
 func TestTheTableAddsUpSeedsAndShowsAnExpectedViolationAsAViolation(t *testing.T) {
@@ -22,20 +20,20 @@ func TestTheTableAddsUpSeedsAndShowsAnExpectedViolationAsAViolation(t *testing.T
 		{At: 6, Kind: history.Healed},
 		{At: 7, Kind: history.Holds, Token: "c", Until: 8},
 	}}
-	passed := func(library string, overlaps int, fault report.Attack, checks ...check.Outcome) run {
-		counts := report.Counts{Grants: 3, Overlaps: overlaps, LostUpdates: 2 * overlaps}
-		summary := report.Summary{Plan: "kill", Seed: 7, Counts: counts, Attacks: []report.Attack{fault}}
+	passed := func(library string, overlaps int, fault harness.FaultSummary, checks ...harness.Outcome) run {
+		counts := harness.Counts{Grants: 3, Overlaps: overlaps, LostUpdates: 2 * overlaps}
+		summary := harness.Summary{Plan: "kill", Seed: 7, Counts: counts, Attacks: []harness.FaultSummary{fault}}
 		return newRun(library, &harness.Result{Verdict: harness.Pass, Checks: checks, Summary: summary, History: h})
 	}
-	verified := report.Attack{Struck: 2, Seen: 2}
-	half := report.Attack{Struck: 2, Seen: 1}
-	idle := check.Outcome{Name: "activity", Status: check.Inconclusive, Detail: "too few grants; node 2 was not used"}
+	verified := harness.FaultSummary{Struck: 2, Seen: 2}
+	half := harness.FaultSummary{Struck: 2, Seen: 1}
+	idle := harness.Outcome{Name: "activity", Status: harness.CheckInconclusive, Detail: "too few grants; node 2 was not used"}
 
 	got := table([]run{
-		passed("a", 4, verified, check.Outcome{Name: "mutual exclusion", Status: check.Failed}, idle),
-		passed("b", 0, report.Attack{Struck: 2}, idle),
-		passed("a", 0, half, check.Outcome{Name: "fencing", Status: check.Skipped}),
-		passed("a", 0, half, check.Outcome{Name: "fencing", Status: check.Passed, Detail: "3 tokens in order"}),
+		passed("a", 4, verified, harness.Outcome{Name: "mutual exclusion", Status: harness.CheckFailed}, idle),
+		passed("b", 0, harness.FaultSummary{Struck: 2}, idle),
+		passed("a", 0, half, harness.Outcome{Name: "fencing", Status: harness.CheckSkipped}),
+		passed("a", 0, half, harness.Outcome{Name: "fencing", Status: harness.CheckPassed, Detail: "3 tokens in order"}),
 	})
 	require.Equal(t, []string{
 		"| kill | a | no violation (2); violation: mutual exclusion (1) | 9 | 3 | 4/6 | 4 | 8 |",

@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/peers/internal/peer"
 	"github.com/quorumlock/redlock/chaos/driver"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/peers/internal/peer"
 	"github.com/quorumlock/redlock/chaos/driver"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // idleTime exceeds the 5 s after which redlock checks a connection with a PING.

@@ -15,7 +15,7 @@ import (
 	"github.com/go-redsync/redsync/v4"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // BenchmarkShare measures how a contended lock is shared between one old client and three redlock

@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/launch"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/sim"
-	"github.com/quorumlock/redlock/chaos/testbed/scratch"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/testbed/scratch"
 )
 
 var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}
@@ -82,7 +81,7 @@ func (b *backend) newCluster(setup cluster.Setup) (cluster.Cluster, error) {
 		setup.Plan.KeyPrefix = b.prefix
 		setup.Plan.Fencing = false // fencing would leave a counter key that never expires
 	}
-	return launch.Cluster(b.name, b.servers(), setup)
+	return cluster.Start(b.name, b.servers(), setup)
 }
 
 // servers returns the binaries, images or URLs that the backend uses.

@@ -8,11 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed/docker"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/docker"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 func TestEmbeddedBackendRunsAPlanSafely(t *testing.T) {
@@ -38,7 +39,7 @@ func TestDockerBackendRunsAPlanSafely(t *testing.T) {
 // check the verdict.
 func runSafely(t *testing.T, faults []string, args ...string) string {
 	t.Helper()
-	maker, _ := plan.Named("calm")
+	maker, _ := catalog.Named("calm")
 	p := maker.Make(1, 3)
 	p.Length, p.Floors = 2*time.Second, history.Floors{}
 	for i, name := range faults {
@@ -71,7 +72,7 @@ func runSafely(t *testing.T, faults []string, args ...string) string {
 }
 
 func TestAPlanThatASimulationCannotDoIsRefused(t *testing.T) {
-	maker, _ := plan.Named("calm")
+	maker, _ := catalog.Named("calm")
 	p := maker.Make(1, 3)
 	p.Steps = []plan.Step{{Fault: plan.Cut, At: time.Second, For: time.Second, Nodes: []int{1}}}
 	path := writePlan(t, &p)

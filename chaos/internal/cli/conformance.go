@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // conformanceMode runs a list of scenarios that includes the set "conformance", and reports the result
@@ -38,8 +38,8 @@ func (m conformanceMode) run(ctx context.Context) (outcome, error) {
 // explanation of a failure.
 func (m conformanceMode) runBriefly(ctx context.Context, i int) (outcome, error) {
 	r := m.runs[i]
-	fmt.Fprintln(m.out, words.Paragraph("", fmt.Sprintf("[%d/%d] %s, about %s. %s",
-		i+1, len(m.runs), r.name, words.Length(r.usualLength().Round(time.Second)), words.Clean(r.resolved.Description))))
+	fmt.Fprintln(m.out, humanize.Paragraph("", fmt.Sprintf("[%d/%d] %s, about %s. %s",
+		i+1, len(m.runs), r.name, humanize.Length(r.usualLength().Round(time.Second)), humanize.Clean(r.resolved.Description))))
 	o, err := m.runOne(ctx, r, io.Discard)
 	if err != nil {
 		return o, err
@@ -47,7 +47,7 @@ func (m conformanceMode) runBriefly(ctx context.Context, i int) (outcome, error)
 
 	details := []string{o.cases[0].String()}
 	if e := r.result.Summary.Explanation; e != nil {
-		details = append(details, words.Clean(e.Text))
+		details = append(details, humanize.Clean(e.Text))
 	}
 	m.printDetails(details)
 	return o, nil

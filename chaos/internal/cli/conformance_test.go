@@ -10,13 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // checkedValues runs the command with -check, and returns the value of a key in each scenario.

@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 type console struct {
@@ -16,14 +16,14 @@ type console struct {
 
 // say prints a line of results, wrapped to the terminal's width.
 func (c console) say(format string, args ...any) {
-	for _, line := range words.Wrap(fmt.Sprintf(format, args...), words.Columns) {
+	for _, line := range humanize.Wrap(fmt.Sprintf(format, args...), humanize.Columns) {
 		fmt.Fprintln(c.out, line)
 	}
 }
 
 func (c console) printDetails(details []string) {
 	for _, text := range details {
-		fmt.Fprintln(c.out, words.Paragraph("  ", text))
+		fmt.Fprintln(c.out, humanize.Paragraph("  ", text))
 	}
 }
 

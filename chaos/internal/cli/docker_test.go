@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/docker"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/chaos/internal/engine/docker"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // Containers are the closest backend to separate machines: each node has its own address, network

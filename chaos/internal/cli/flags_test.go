@@ -6,7 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
@@ -65,7 +66,7 @@ func TestListNamesEveryFaultAndPlan(t *testing.T) {
 	for _, f := range plan.Faults {
 		require.Contains(t, out, f.Name)
 	}
-	for _, m := range plan.Catalog {
+	for _, m := range catalog.All {
 		require.Contains(t, out, m.Name)
 	}
 	require.Regexp(t, `(?s)^Scenarios .*\nminority-down .*\nFAULT .*\nPLAN `, out)

@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // judge checks a run of the plan, including its throughput if the plan requires that.

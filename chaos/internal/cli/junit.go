@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // A testCase is the result of one scenario, or of a whole run in the other modes.
@@ -22,7 +22,7 @@ type testCase struct {
 }
 
 func (c *testCase) String() string {
-	return fmt.Sprintf("%s %s: %s", verdict.Word(c.status), c.name, words.Clean(c.reason))
+	return fmt.Sprintf("%s %s: %s", check.ExitWord(c.status), c.name, humanize.Clean(c.reason))
 }
 
 type junitSuite struct {
@@ -60,7 +60,7 @@ func writeJUnit(path string, cases []testCase) error {
 	for i := range cases {
 		c := &cases[i]
 		j := junitCase{Name: c.name, Class: suite.Name, Seconds: fmt.Sprintf("%.3f", c.took.Seconds())}
-		message := &junitMessage{verdict.Word(c.status) + ": " + c.reason, c.output}
+		message := &junitMessage{check.ExitWord(c.status) + ": " + c.reason, c.output}
 		switch {
 		case c.skipped != "":
 			j.Skipped = &junitMessage{Message: c.skipped}

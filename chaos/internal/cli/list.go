@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/internal/table"
 )
 
@@ -52,7 +53,7 @@ func (m listMode) printFaults() error {
 func (m listMode) printPlans() error {
 	m.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
 	kept, broken := table.New("PLAN", "SCENARIO", "EXPECTED"), table.New("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
-	for _, maker := range plan.Catalog {
+	for _, maker := range catalog.All {
 		if p := maker.Make(m.seed, m.nodes); p.Class == history.OutOfModel {
 			broken.Add(p.Name, p.Breaks, p.About, p.Expect)
 		} else {

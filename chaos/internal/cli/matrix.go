@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 // A trial is a row of the matrix: an assumption that is kept or broken, and the plan that does so.
@@ -66,7 +66,7 @@ func newMatrixMode(f *flags) mode {
 func (m matrixMode) run(ctx context.Context) (outcome, error) {
 	m.say("Each plan keeps or deliberately breaks one assumption (A0 to A5 in docs/guarantees.md).")
 	m.say("Where an assumption is broken, a violation is expected and the checker must detect it.")
-	m.say("Backend %s, %d nodes, %s per plan starting at %d.", m.backend.name, m.nodes, words.Plural(m.seeds, "seed"), m.seed)
+	m.say("Backend %s, %d nodes, %s per plan starting at %d.", m.backend.name, m.nodes, humanize.Plural(m.seeds, "seed"), m.seed)
 	var matrix report.Matrix
 	worst := outcome{status: exitPass}
 	skipped := 0
@@ -82,7 +82,7 @@ func (m matrixMode) run(ctx context.Context) (outcome, error) {
 		default:
 			line.Verdict, worst = string(r.verdict), worst.worse(r.outcome())
 		}
-		fmt.Fprintln(m.err, words.Paragraph("", fmt.Sprintf("[%d/%d] %s: %s", i+1, len(trials), t.plan, progress)))
+		fmt.Fprintln(m.err, humanize.Paragraph("", fmt.Sprintf("[%d/%d] %s: %s", i+1, len(trials), t.plan, progress)))
 		if err == nil && !r.verdict.OK() {
 			m.printReplay(r)
 		}
@@ -98,7 +98,7 @@ func (m matrixMode) run(ctx context.Context) (outcome, error) {
 		worst.reason = fmt.Sprintf("all %d plans gave the expected result", len(trials))
 		if skipped > 0 {
 			worst.reason = fmt.Sprintf("%s gave the expected result; skipped %d that this backend cannot run",
-				words.Plural(len(trials)-skipped, "plan"), skipped)
+				humanize.Plural(len(trials)-skipped, "plan"), skipped)
 		}
 	}
 	worst.report = filepath.Join(m.folder, "matrix.md")
@@ -133,7 +133,7 @@ func (m matrixMode) try(ctx context.Context, t trial) (report.Line, result, erro
 		}
 		return line, result{plan: t.plan, verdict: slices.Collect(maps.Keys(sum.verdicts))[0]}, nil
 	}
-	maker, _ := plan.Named(t.plan)
+	maker, _ := catalog.Named(t.plan)
 	p := maker.Make(m.seed, m.nodes)
 	silent := *m.runner
 	silent.err = io.Discard

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func TestEveryPlanOfTheMatrixHasItsExpectedResult(t *testing.T) {
-	if testbed.Race {
+	if race.Enabled {
 		t.Skip("takes half a minute with the race detector, under which other tests run the same simulation")
 	}
 	t.Parallel()

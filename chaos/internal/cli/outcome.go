@@ -5,17 +5,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 const (
-	exitPass         = verdict.Pass
-	exitFail         = verdict.Fail
-	exitCannotRun    = verdict.CannotRun
-	exitInconclusive = verdict.Inconclusive
+	exitPass         = check.ExitPass
+	exitFail         = check.ExitFail
+	exitCannotRun    = check.ExitCannotRun
+	exitInconclusive = check.ExitInconclusive
 )
 
 // An outcome describes how a run ended. Every mode returns an outcome, and only [run] prints it.
@@ -30,7 +29,7 @@ type outcome struct {
 
 // line returns the last line of the output. It fits the terminal, except for the report's path.
 func (o outcome) line() string {
-	word := verdict.Word(o.status) + ": "
+	word := check.ExitWord(o.status) + ": "
 	rest := ". Report: "
 	if o.report == "" {
 		rest = ". No report."
@@ -38,7 +37,7 @@ func (o outcome) line() string {
 	if o.advice != "" {
 		rest = "; " + o.advice + rest
 	}
-	return word + words.Shortened(words.Clean(o.reason), words.Columns-len(word)-len(rest)) + rest + o.report
+	return word + humanize.Shortened(humanize.Clean(o.reason), humanize.Columns-len(word)-len(rest)) + rest + o.report
 }
 
 // explanation returns the reason and the advice in full, for the report.
@@ -67,7 +66,7 @@ func severity(status int) int {
 // stalled returns the outcome of a run that a stall of the machine made inconclusive.
 func stalled(stall time.Duration) outcome {
 	return outcome{
-		status: exitInconclusive, reason: "the machine stalled for " + words.Length(stall),
+		status: exitInconclusive, reason: "the machine stalled for " + humanize.Length(stall),
 		advice: "rerun when it is idle, or use -backend sim",
 	}
 }
@@ -99,7 +98,7 @@ func (r result) outcome() outcome {
 	var reason string
 	switch r.verdict {
 	case check.AsPromised:
-		reason = "no violation in " + words.Plural(r.grants, "grant")
+		reason = "no violation in " + humanize.Plural(r.grants, "grant")
 	case check.UnsafeDetected:
 		reason = "the checker detected the expected violation"
 	case check.Unexpected:
@@ -113,5 +112,5 @@ func (r result) outcome() outcome {
 	default:
 		reason = check.Describe(r.check)
 	}
-	return outcome{status: verdict.Status(r.verdict), reason: fmt.Sprintf("%s (plan %s, seed %d)", reason, r.plan, r.seed)}
+	return outcome{status: check.ExitStatus(r.verdict), reason: fmt.Sprintf("%s (plan %s, seed %d)", reason, r.plan, r.seed)}
 }

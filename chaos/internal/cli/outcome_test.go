@@ -10,10 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 var verdictLine = regexp.MustCompile(`(?m)^(PASS|FAIL|INCONCLUSIVE).*\n`)
@@ -36,7 +37,7 @@ func requireFitsTerminal(t *testing.T, out string) {
 	for line := range strings.SplitSeq(out, "\n") {
 		line, _, _ = strings.Cut(strings.ReplaceAll(line, "    \t", "        "), "Report: ")
 		if strings.Contains(strings.TrimSpace(line), " ") { // a single word cannot be wrapped
-			require.LessOrEqual(t, utf8.RuneCountInString(line), words.Columns, line)
+			require.LessOrEqual(t, utf8.RuneCountInString(line), humanize.Columns, line)
 		}
 	}
 }
@@ -64,7 +65,7 @@ func TestALongReasonIsShortenedButTheAdviceAndPathAreNot(t *testing.T) {
 	path := strings.Repeat("folder/", 30)
 	line := outcome{status: exitInconclusive, reason: strings.Repeat("why\n", 50), advice: "retry", report: path}.line()
 	require.True(t, strings.HasSuffix(line, "...; retry. Report: "+path), line)
-	require.Len(t, line, words.Columns+len(path))
+	require.Len(t, line, humanize.Columns+len(path))
 	require.NotContains(t, line, "\n")
 }
 
@@ -80,7 +81,7 @@ func TestARunThatDoesNotPassSaysWhy(t *testing.T) {
 		{"calm", func(p *plan.Plan) { p.Class, p.Breaks = history.OutOfModel, "A1" }, exitFail, "FAIL: the expected violation was not detected"},
 		{"calm", func(p *plan.Plan) { p.Floors.Grants = 5000 }, exitInconclusive, "INCONCLUSIVE: too few grants ("},
 	} {
-		maker, _ := plan.Named(test.plan)
+		maker, _ := catalog.Named(test.plan)
 		p := maker.Make(1, 3)
 		test.change(&p)
 		folder := filepath.Join(t.TempDir(), "report")

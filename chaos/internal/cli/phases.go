@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 const introduction = `This test injects faults while clients contend for locks, then checks the recorded history for
@@ -63,7 +64,7 @@ func unknownFault(name string) error {
 	}
 
 	var usable, elsewhere []string
-	for _, similar := range strict.Nearest(name, all) {
+	for _, similar := range strictyaml.Nearest(name, all) {
 		if fault, _ := plan.Find(similar); fault.Drawn == plan.ByName {
 			elsewhere = append(elsewhere, similar)
 		} else {
@@ -76,14 +77,14 @@ func unknownFault(name string) error {
 		text += "; try " + strings.Join(usable, " or ")
 	}
 	if len(elsewhere) > 0 {
-		text += "; a -scenario file can inject " + words.Listed(elsewhere)
+		text += "; a -scenario file can inject " + humanize.Listed(elsewhere)
 	}
 	return errors.New(text)
 }
 
 func plansWith(fault string) (names []string) {
 	const seeds = 20 // some plans choose their faults at random
-	for _, m := range plan.Catalog {
+	for _, m := range catalog.All {
 		for seed := range uint64(seeds) {
 			p := m.Make(seed, 5)
 			if slices.Contains(p.Faults(), fault) {
@@ -100,7 +101,7 @@ func (m defaultMode) run(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	attack, broken := plan.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.unsafePlan(can)
+	attack, broken := catalog.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.unsafePlan(can)
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
 	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
 		return outcome{}, err
@@ -167,7 +168,7 @@ func (m defaultMode) runPhases(ctx context.Context, attack, broken *plan.Plan) (
 // runHighRTT checks the real transport for false outages. It uses simulated time whatever
 // the backend is, because in real time a busy machine can exceed any timeout.
 func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
-	maker, _ := plan.Named("high-rtt")
+	maker, _ := catalog.Named("high-rtt")
 	p := maker.Make(m.seed, m.nodes)
 	fmt.Fprintf(m.out, "\n== Phase 1b: round trips of up to %v must not cause false outages (simulated time)\n",
 		2*p.Network.Delay.Max)
@@ -179,7 +180,7 @@ func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
 // backend supports.
 func (m defaultMode) unsafePlan(can func(string) bool) (p plan.Plan) {
 	for _, name := range []string{"clock-jump", "restart-forget", "client-slow"} {
-		maker, _ := plan.Named(name)
+		maker, _ := catalog.Named(name)
 		p = maker.Make(m.seed, m.nodes)
 		if !slices.ContainsFunc(p.Faults(), func(fault string) bool { return !can(fault) }) {
 			break

@@ -12,14 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
 	t.Parallel()
-	maker, _ := plan.Named("restart-forget")
+	maker, _ := catalog.Named("restart-forget")
 	p := maker.Make(1, 3)
 	p.Class, p.Breaks = history.InModel, "" // so that the plan's overlaps count as violations
 	s := defaultMode{runner: &runner{console: console{io.Discard, io.Discard}, backend: backend{name: "sim"}, seed: 1, nodes: 3, folder: t.TempDir()}}

@@ -3,12 +3,12 @@ package cli
 import (
 	"context"
 
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 )
 
 type planMode struct {
 	*runner
-	maker plan.Maker
+	maker catalog.Maker
 }
 
 func (m planMode) run(ctx context.Context) (outcome, error) {

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 const (
@@ -91,7 +91,7 @@ func (p *pool) wait(r *scenarioRun, c console) execution {
 			fmt.Fprint(c.out, &t.log)
 			return t.execution
 		case <-progress:
-			elapsed := words.Length(time.Since(p.started).Round(time.Second))
+			elapsed := humanize.Length(time.Since(p.started).Round(time.Second))
 			fmt.Fprintf(c.err, "  (after %s, %d of %d scenarios have finished)\n", elapsed, p.ended.Load(), len(p.tasks))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/inject"
+	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 )
 
 // runsLasting returns a scenario for each number of seconds, which is also its name.

@@ -8,11 +8,11 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/quiet"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/idlejobs"
 )
 
-// quietPlan is the plan that package quiet runs.
+// quietPlan is the plan that package idlejobs runs.
 const quietPlan = "quiet"
 
 const quietExpect = "every job runs once, and no call fails because of a stale connection"
@@ -60,7 +60,7 @@ func (m quietMode) run(ctx context.Context) (outcome, error) {
 			}
 		}
 	}()
-	h, err := quiet.Run(ctx, quiet.Settings{
+	h, err := idlejobs.Run(ctx, idlejobs.Settings{
 		Jobs: m.jobs, Seed: m.seed, NodeTimeout: quietTimeout,
 		Progress: func(n int) {
 			select {
@@ -82,30 +82,30 @@ func (m quietMode) run(ctx context.Context) (outcome, error) {
 	m.printDetails(slices.Concat(wrong[:min(len(wrong), shown)], missing[:min(len(missing), shown)]))
 	switch {
 	case len(wrong) > 0:
-		return outcome{status: exitFail, reason: words.Plural(len(wrong), "violation") + ": a job did not run exactly once, or a call failed"}, nil
+		return outcome{status: exitFail, reason: humanize.Plural(len(wrong), "violation") + ": a job did not run exactly once, or a call failed"}, nil
 	case len(missing) > 0 && quietStalled(h, quietTimeout):
 		return outcome{status: exitInconclusive, reason: missing[0], advice: "rerun when it is idle"}, nil
 	case len(missing) > 0:
 		return outcome{status: exitInconclusive, reason: missing[0], advice: "try another -seed"}, nil
 	}
-	return outcome{status: exitPass, reason: words.Plural(m.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
+	return outcome{status: exitPass, reason: humanize.Plural(m.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
 }
 
 // quietStalled reports whether the machine stalled for half the clients' timeout, which can make
 // any call fail.
-func quietStalled(h *quiet.History, timeout time.Duration) bool { return h.Stall >= timeout/2 }
+func quietStalled(h *idlejobs.History, timeout time.Duration) bool { return h.Stall >= timeout/2 }
 
 // judgeQuiet returns the violations of a run, and the reasons why it is inconclusive.
-func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missing []string) {
-	wrong, missing = quiet.Check(h), quiet.Floors(h, jobs)
-	if !quietStalled(h, timeout) || quiet.RanTwice(h) && len(wrong) > 0 {
+func judgeQuiet(h *idlejobs.History, jobs int, timeout time.Duration) (wrong, missing []string) {
+	wrong, missing = idlejobs.Check(h), idlejobs.Floors(h, jobs)
+	if !quietStalled(h, timeout) || idlejobs.RanTwice(h) && len(wrong) > 0 {
 		return wrong, missing
 	}
 	return nil, slices.Concat([]string{stalled(h.Stall).reason}, wrong, missing)
 }
 
-func (m quietMode) printTotals(h *quiet.History) error {
-	outcomes := map[quiet.Outcome]int{}
+func (m quietMode) printTotals(h *idlejobs.History) error {
+	outcomes := map[idlejobs.Outcome]int{}
 	var begun []time.Duration
 	first := map[string]int{}
 	for _, c := range h.Calls {
@@ -114,7 +114,7 @@ func (m quietMode) printTotals(h *quiet.History) error {
 			continue
 		}
 		outcomes[c.Outcome]++
-		if c.Outcome == quiet.Ran {
+		if c.Outcome == idlejobs.Ran {
 			begun = append(begun, c.Begun-c.From)
 		}
 	}
@@ -130,11 +130,11 @@ func (m quietMode) printTotals(h *quiet.History) error {
 		what string
 		is   any
 	}{
-		{"jobs", quiet.Jobs(h)},
-		{"ran", outcomes[quiet.Ran]},
-		{"skipped because the lock was held", outcomes[quiet.Held]},
-		{"failed with ErrNoQuorum", outcomes[quiet.NoQuorum]},
-		{"failed with another error", outcomes[quiet.Failed]},
+		{"jobs", idlejobs.Jobs(h)},
+		{"ran", outcomes[idlejobs.Ran]},
+		{"skipped because the lock was held", outcomes[idlejobs.Held]},
+		{"failed with ErrNoQuorum", outcomes[idlejobs.NoQuorum]},
+		{"failed with another error", outcomes[idlejobs.Failed]},
 		{"job start latency: p50, p99, max", fmt.Sprint(at(0.5), ", ", at(0.99), ", ", at(1))},
 		{"extensions, releases after an idle period", fmt.Sprint(first["extend"], ", ", first["release"])},
 		{"idle connections closed by servers, dropped by proxies", fmt.Sprint(h.Closed, ", ", h.Forgotten)},

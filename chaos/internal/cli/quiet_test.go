@@ -8,20 +8,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/quiet"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/idlejobs"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func TestSoakJobsBetweenIdlePeriodsRunOnce(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	const jobs = 20
-	h, err := quiet.Run(t.Context(), quiet.Settings{Jobs: jobs, Seed: 1, NodeTimeout: 3 * quietTimeout})
+	h, err := idlejobs.Run(t.Context(), idlejobs.Settings{Jobs: jobs, Seed: 1, NodeTimeout: 3 * quietTimeout})
 	require.NoError(t, err)
 	wrong, missing := judgeQuiet(h, jobs, 3*quietTimeout)
 	assert.Empty(t, wrong)
-	assert.Equal(t, jobs, quiet.Jobs(h))
+	assert.Equal(t, jobs, idlejobs.Jobs(h))
 	if len(missing) > 0 {
 		soak.Inconclusive(t, strings.Join(missing, "; "))
 	}
@@ -29,19 +29,19 @@ func TestSoakJobsBetweenIdlePeriodsRunOnce(t *testing.T) {
 
 func TestAStallMakesFailedJobsInconclusiveButNotDuplicateJobs(t *testing.T) {
 	for _, test := range []struct {
-		second         quiet.Call
+		second         idlejobs.Call
 		stall          time.Duration
 		wrong, missing bool
 	}{
-		{quiet.Call{Outcome: quiet.Held}, 0, false, false},
-		{quiet.Call{Outcome: quiet.Held}, quietTimeout, false, true},
-		{quiet.Call{Outcome: quiet.NoQuorum}, 0, true, false},
-		{quiet.Call{Outcome: quiet.NoQuorum}, quietTimeout, false, true},
-		{quiet.Call{Outcome: quiet.Ran}, quietTimeout, true, false},
-		{quiet.Call{Outcome: quiet.Failed, Begun: time.Second}, quietTimeout, true, false},
+		{idlejobs.Call{Outcome: idlejobs.Held}, 0, false, false},
+		{idlejobs.Call{Outcome: idlejobs.Held}, quietTimeout, false, true},
+		{idlejobs.Call{Outcome: idlejobs.NoQuorum}, 0, true, false},
+		{idlejobs.Call{Outcome: idlejobs.NoQuorum}, quietTimeout, false, true},
+		{idlejobs.Call{Outcome: idlejobs.Ran}, quietTimeout, true, false},
+		{idlejobs.Call{Outcome: idlejobs.Failed, Begun: time.Second}, quietTimeout, true, false},
 	} {
 		test.second.Op = "job"
-		h := &quiet.History{Servers: 2, Nodes: 3, Stall: test.stall, Calls: []quiet.Call{{Op: "job", Outcome: quiet.Ran}, test.second}}
+		h := &idlejobs.History{Servers: 2, Nodes: 3, Stall: test.stall, Calls: []idlejobs.Call{{Op: "job", Outcome: idlejobs.Ran}, test.second}}
 		wrong, missing := judgeQuiet(h, 1, quietTimeout)
 		assert.Equal(t, test.wrong, len(wrong) > 0, "%+v: %v", test, wrong)
 		assert.Equal(t, test.missing, len(missing) > 0, "%+v: %v", test, missing)

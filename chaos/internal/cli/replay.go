@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/assume"
-	"github.com/quorumlock/redlock/chaos/internal/planfile"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/assumptions"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/planfile"
 )
 
 type replayMode struct {
@@ -48,7 +48,7 @@ func (m replayMode) run(ctx context.Context) (outcome, error) {
 	if !p.ExpectSafe {
 		return m.runPlan(ctx, p, seed, path)
 	}
-	m.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assume.Describe(strings.Split(p.Breaks, ", ")))
+	m.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assumptions.Describe(strings.Split(p.Breaks, ", ")))
 	o, err := m.runPlan(ctx, p, seed, path)
 	o.reason = strings.Replace(o.reason, " (plan ", " with "+p.Breaks+" broken (plan ", 1)
 	return o, err
@@ -78,7 +78,7 @@ func classify(p *plan.Plan) {
 	if p.Class == history.OutOfModel && !p.ExpectSafe {
 		return
 	}
-	p.Breaks = cmp.Or(strings.Join(assume.Broken(p), ", "), p.Breaks)
+	p.Breaks = cmp.Or(strings.Join(assumptions.Broken(p), ", "), p.Breaks)
 	if p.ExpectSafe = p.Breaks != ""; p.ExpectSafe {
 		p.Class, p.Expect = history.OutOfModel, "no violation despite breaking "+p.Breaks
 	}

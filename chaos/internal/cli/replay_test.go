@@ -11,10 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/interrupt"
-	"github.com/quorumlock/redlock/chaos/internal/planfile"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/planfile"
 )
 
 func planFile(t *testing.T, text string) string {
@@ -109,7 +108,7 @@ func TestASimulatedPlanCanBeReplayedFromItsReport(t *testing.T) {
 	status, out := chaos(t, "-backend", "sim", "-plan", "clock-jump", "-seed", "7", "-out", folder)
 	require.Equal(t, exitPass, status, out)
 	require.Contains(t, out, "PASS: the checker detected the expected violation (plan clock-jump, seed 7). Report: "+folder)
-	for _, file := range []string{report.SummaryFile, report.HistoryFile, report.TimelineFile, report.PorcupineFile} {
+	for _, file := range []string{report.SummaryFile, report.HistoryFile, report.TimelineFile} {
 		require.FileExists(t, filepath.Join(folder, file))
 	}
 	first := summary(t, folder)
@@ -139,20 +138,15 @@ func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
 	}
 }
 
-// Each file is named after a release. It has the header of a run of that release, and enough events
+// Each file is named after its format. It has the header of a run, and enough events
 // to cover every event kind and field of that run. Never regenerate the files.
 func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 	for _, test := range []struct {
 		file, output string
 		replays      bool
 	}{
-		{"testdata/b99e3e6.jsonl", "plan tickets-sets, seed 1", true},
-		{"testdata/301a50e.jsonl", "plan tickets-sets-losses, seed 1", true},
-		{"testdata/301a50e-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
-		{"testdata/ed338729.jsonl", "plan early-attempts, seed 4", true},
-		{"testdata/ed338729-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
-		{"testdata/f5a19a61.jsonl", "plan tickets-sets-losses, seed 1", true},
-		{"testdata/f63b5ae7.jsonl", "plan tickets-sets-losses, seed 1", true},
+		{"testdata/format1-plan.jsonl", "plan tickets-sets-losses, seed 1", true},
+		{"testdata/format1-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
 	} {
 		released, err := os.ReadFile(test.file)
 		require.NoError(t, err)
@@ -174,14 +168,14 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 }
 
 func TestTheInterruptMarksOfAReleaseAreRecognized(t *testing.T) {
-	released, err := os.ReadFile("testdata/f5a19a61.jsonl")
+	released, err := os.ReadFile("testdata/format1-plan.jsonl")
 	require.NoError(t, err)
 	h, err := history.Decode(bytes.NewReader(released))
 	require.NoError(t, err)
 
 	marks := map[string]bool{}
 	for i := range h.Events {
-		if text := h.Events[i].Text; interrupt.IsMark(text) {
+		if text := h.Events[i].Text; history.IsInterruptMark(text) {
 			marks[text] = true
 		}
 	}

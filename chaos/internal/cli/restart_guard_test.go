@@ -7,23 +7,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed"
-	"github.com/quorumlock/redlock/chaos/testbed/docker"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/docker"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func TestRandomRestartsAreSafeWithTheGuard(t *testing.T) {
 	t.Parallel()
 	count := "200"
-	if testing.Short() || testbed.Race {
+	if testing.Short() || race.Enabled {
 		count = "20"
 	}
 	for _, nodes := range []string{"1", "3", "5"} {
-		status, out := chaos(t, "-backend", "sim", "-nodes", nodes, "-plan", plan.RestartsName, "-schedules", count)
+		status, out := chaos(t, "-backend", "sim", "-nodes", nodes, "-plan", catalog.RestartsName, "-schedules", count)
 		require.Equal(t, exitPass, status, out)
 		require.Contains(t, out, "overlaps 0")
 		require.Regexp(t, `data losses while a lock was held [1-9]\d*, recoveries from restarts [1-9]`, out)
@@ -62,7 +63,7 @@ func onRealTimeBackends(t *testing.T, test func(t *testing.T, args ...string)) {
 func TestAFullRestartIsSafeWithTheGuardInRealTime(t *testing.T) {
 	t.Parallel()
 	onRealTimeBackends(t, func(t *testing.T, args ...string) {
-		maker, _ := plan.Named("restart-guard")
+		maker, _ := catalog.Named("restart-guard")
 		p := maker.Make(1, 3)
 		p.TTLs, p.RestartGuard = []time.Duration{1500 * time.Millisecond}, 1500*time.Millisecond
 		p.Length, p.Floors = 3200*time.Millisecond, history.Floors{}

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/publish"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/traffic"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/timeline"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic"
 )
 
 // A runner has the settings that all modes share. It runs plans and writes their reports.
@@ -36,7 +36,7 @@ func (r *runner) reportPath(name string) string {
 }
 
 func (r *runner) introduce(p *plan.Plan) {
-	r.say("Plan %s on %s, backend %s: %s.", p.Name, words.Plural(p.Nodes, "node"), r.backend.name, cmp.Or(p.About, "no description"))
+	r.say("Plan %s on %s, backend %s: %s.", p.Name, humanize.Plural(p.Nodes, "node"), r.backend.name, cmp.Or(p.About, "no description"))
 	if p.Class == history.OutOfModel && !p.ExpectSafe {
 		r.say("This plan deliberately breaks assumption %s (docs/guarantees.md) to validate the checker.", p.Breaks)
 	}
@@ -60,7 +60,7 @@ func (r *runner) runPlan(ctx context.Context, p *plan.Plan, seed uint64, path st
 	o.report = path
 	run := r.reported(h, &judged, o)
 	run.Pace = pace(rates)
-	summary, err := publish.Write(folder, run)
+	summary, err := folder.Write(run, timeline.Write)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -105,10 +105,10 @@ func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 // reported returns the data from which the run's report is written.
 func (r *runner) reported(h *history.History, judged *check.Report, o outcome) report.Run {
 	return report.Run{
-		History: h, Marks: publish.Marks(judged.Findings), Verdict: string(judged.Verdict),
+		History: h, Marks: report.Marks(judged.Findings), Verdict: string(judged.Verdict),
 		Exit: o.status, Reason: o.explanation(), Checks: judged.Checks,
 		Found:  map[report.MarkKind]int{report.Overlap: judged.Stats.Overlaps},
-		Commit: publish.Commit(), Contended: judged.Stats.Contended,
+		Commit: report.Commit(), Contended: judged.Stats.Contended,
 		Replay: fmt.Sprintf("%s -replay %s/%s", r.backend.commandLine(), o.report, report.HistoryFile),
 	}
 }

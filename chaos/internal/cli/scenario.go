@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/strict"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
 )
 
 // scenarioMode runs one or more scenarios against the user's -command or -driver, or else against the
@@ -76,10 +76,10 @@ func newScenarioMode(f *flags) (mode, error) {
 		SkipExpiry: f.skipExpiry,
 	}}
 	if f.given["command"] {
-		m.config.Driver, m.config.Name = harness.Command(f.command), words.Shortened(words.Clean(f.command), 60)
+		m.config.Driver, m.config.Name = harness.Command(f.command), humanize.Shortened(humanize.Clean(f.command), 60)
 	}
 	if f.given["driver"] {
-		m.config.Driver, m.config.Name = workload.Lines(f.driver), words.Shortened(words.Clean(f.driver), 60)
+		m.config.Driver, m.config.Name = workload.Lines(f.driver), humanize.Shortened(humanize.Clean(f.driver), 60)
 	}
 	return m, nil
 }
@@ -136,7 +136,7 @@ func (m *scenarioMode) add(file string) error {
 	if m.given["duration"] {
 		s.Duration = m.duration
 	}
-	r := &scenarioRun{name: words.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
+	r := &scenarioRun{name: humanize.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
 	switch i := slices.IndexFunc(m.runs, func(other *scenarioRun) bool { return other.name == r.name }); {
 	case i >= 0 && m.runs[i].file == file: // listed twice, as in "all,partition"
 		return nil
@@ -180,7 +180,7 @@ func (m *scenarioMode) run(ctx context.Context) (outcome, error) {
 func (m *scenarioMode) print() error {
 	for _, r := range m.runs {
 		fmt.Fprintln(m.out, "---")
-		if err := strict.Encode(m.out, &r.resolved); err != nil {
+		if err := strictyaml.Encode(m.out, &r.resolved); err != nil {
 			return err
 		}
 		fmt.Fprintf(m.out, "# The scenario is valid, and breaks %s.\n", cmp.Or(r.plan.Breaks, "no assumption"))
@@ -197,10 +197,10 @@ func describeStep(s *plan.Step) string {
 		parts[0] += " for " + s.For.String()
 	}
 	if len(s.Nodes) > 0 {
-		parts = append(parts, "nodes "+words.Numbers(slices.Sorted(slices.Values(s.Nodes))))
+		parts = append(parts, "nodes "+humanize.Numbers(slices.Sorted(slices.Values(s.Nodes))))
 	}
 	if len(s.Clients) > 0 {
-		parts = append(parts, "clients "+words.Numbers(slices.Sorted(slices.Values(s.Clients))))
+		parts = append(parts, "clients "+humanize.Numbers(slices.Sorted(slices.Values(s.Clients))))
 	} else if s.IfHeld {
 		parts = append(parts, "the holder")
 	}
@@ -216,7 +216,7 @@ func (m *scenarioMode) runVerbosely(ctx context.Context, i int) (outcome, error)
 
 // introduce says which scenario is about to run.
 func (m *scenarioMode) introduce(r *scenarioRun) {
-	m.say("Testing %s under scenario %s on backend %s. %s", m.config.Name, words.Clean(r.resolved.Name), m.config.Backend, words.Clean(r.resolved.Description))
+	m.say("Testing %s under scenario %s on backend %s. %s", m.config.Name, humanize.Clean(r.resolved.Name), m.config.Backend, humanize.Clean(r.resolved.Description))
 	if m.given["ttl"] && r.scenario.Scale {
 		m.say("The scenario's times were scaled to the TTL of %v, so its faults take %v.", r.resolved.TTL, r.resolved.Duration)
 	}

@@ -7,19 +7,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/sim"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 	"github.com/quorumlock/redlock/internal/table"
 )
 
 // schedulesMode runs a built-in plan with many seeds, in simulated time.
 type schedulesMode struct {
 	*runner
-	maker     plan.Maker
+	maker     catalog.Maker
 	schedules int
 }
 
@@ -61,14 +62,14 @@ func (m schedulesMode) run(ctx context.Context) (outcome, error) {
 	if p.Class == history.OutOfModel {
 		found = "the checker detected the expected violation"
 	}
-	return outcome{status: exitPass, reason: fmt.Sprintf("%s in %s of plan %s", found, words.Plural(t.runs, "schedule"), p.Name)}, nil
+	return outcome{status: exitPass, reason: fmt.Sprintf("%s in %s of plan %s", found, humanize.Plural(t.runs, "schedule"), p.Name)}, nil
 }
 
 func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) error {
 	if len(t.seen) > 0 {
 		faults := table.New("fault", ">verified")
 		for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
-			faults.Add(fault, words.Thousands(t.seen[fault]))
+			faults.Add(fault, humanize.Thousands(t.seen[fault]))
 		}
 		fmt.Fprintln(m.out)
 		if err := faults.WriteText(m.out); err != nil {
@@ -76,7 +77,7 @@ func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) er
 		}
 	}
 	m.say("\nschedules %d (seeds %d to %d, %.0f/s), simulated time %s",
-		t.runs, m.seed, m.seed+uint64(m.schedules)-1, float64(t.runs)/took.Seconds(), words.Length(t.simulated))
+		t.runs, m.seed, m.seed+uint64(m.schedules)-1, float64(t.runs)/took.Seconds(), humanize.Length(t.simulated))
 	m.say("acquire calls %d, contended %d, attempts %d, grants %d", t.sum.Calls, t.sum.Contended, t.sum.Attempts, t.sum.Grants)
 	if t.sum.EarlyAttempts > 0 {
 		m.say("early attempts %d, of which won %d", t.sum.EarlyAttempts, t.sum.EarlyGrants)

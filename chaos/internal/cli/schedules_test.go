@@ -11,19 +11,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/planfile"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/sim"
-	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/planfile"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
+	"github.com/quorumlock/redlock/internal/race"
 )
 
 func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {
 	t.Parallel()
 	count := "2000"
-	if testing.Short() || testbed.Race {
+	if testing.Short() || race.Enabled {
 		count = "50"
 	}
 	status, out := chaos(t, "-backend", "sim", "-schedules", count)
@@ -34,7 +34,7 @@ func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {
 
 // violatingPlan returns a plan whose overlaps count as violations.
 func violatingPlan() plan.Plan {
-	maker, _ := plan.Named("restart-forget")
+	maker, _ := catalog.Named("restart-forget")
 	p := maker.Make(1, 3)
 	p.Class, p.Breaks = history.InModel, ""
 	return p
@@ -81,7 +81,7 @@ func TestAViolationIsShrunk(t *testing.T) {
 	job := sim.Job{Data: &p, First: 1, Count: 1}
 	var bad sim.Result
 	require.NoError(t, sim.Start(context.Background(), job, func(r sim.Result) { bad = r }))
-	require.Equal(t, exitFail, verdict.Status(bad.Verdict))
+	require.Equal(t, exitFail, check.ExitStatus(bad.Verdict))
 
 	path, err := shrink(context.Background(), "sim", t.TempDir(), &p, &bad)
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestTheLowestSeedsThatDidNotPassAreListed(t *testing.T) {
 func TestTheRealTransportHasNoViolationInSimulatedTime(t *testing.T) {
 	t.Parallel()
 	count := "12"
-	if testing.Short() || testbed.Race {
+	if testing.Short() || race.Enabled {
 		count = "3"
 	}
 	for _, name := range []string{"random", "connections"} {
@@ -122,10 +122,10 @@ func TestTheRealTransportHasNoViolationInSimulatedTime(t *testing.T) {
 func TestTransfersAndLockSetsPassRandomSchedules(t *testing.T) {
 	t.Parallel()
 	count := "60"
-	if testing.Short() || testbed.Race {
+	if testing.Short() || race.Enabled {
 		count = "6"
 	}
-	for _, name := range []string{plan.TicketsSetsName, plan.TicketsSetsRestartsName} {
+	for _, name := range []string{catalog.TicketsSetsName, catalog.TicketsSetsRestartsName} {
 		for _, nodes := range []string{"3", "5"} {
 			status, out := chaos(t, "-backend", "sim", "-nodes", nodes, "-plan", name, "-schedules", count)
 			require.Equal(t, exitPass, status, out)
@@ -137,7 +137,7 @@ func TestTransfersAndLockSetsPassRandomSchedules(t *testing.T) {
 func TestRandomLossesAreSafeWithTheLossGuard(t *testing.T) {
 	t.Parallel()
 	count := "20"
-	if testbed.Race {
+	if race.Enabled {
 		count = "4"
 	}
 	for name, nodes := range map[string]string{"losses": "5", "tickets-sets-losses": "3", "both-guards": "3"} {

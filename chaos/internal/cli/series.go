@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
-	"github.com/quorumlock/redlock/chaos/internal/verdict"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 // conformanceParallel is enough for the other scenarios of conformance to end before its longest scenario.
@@ -112,12 +112,12 @@ func (m *scenarioMode) runEach(ctx context.Context, runScenario scenarioRunner) 
 	}
 
 	worst.report, worst.cases = m.folder, cases
-	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(finished, "scenario"))
+	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), humanize.Plural(finished, "scenario"))
 	if len(m.skipped) > 0 {
 		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
 	}
 	if worst.status != exitPass {
-		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
+		worst.reason += "; " + check.ExitWord(worst.status) + " in " + humanize.Listed(names[worst.status])
 	}
 	if whySkip != "" {
 		worst.reason = whySkip

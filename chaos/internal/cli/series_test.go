@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
 func TestOnlyConformanceWithOurClientOnEmbeddedNodesIsParallelByDefault(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
-	"github.com/quorumlock/redlock/chaos/internal/rules"
+	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/scenarios"
 )
 

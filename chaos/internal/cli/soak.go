@@ -7,12 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/publish"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/traffic"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/engine/timeline"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic"
 )
 
 // warmRounds is the number of warm-up rounds, which set the baseline for resource use.
@@ -50,7 +51,7 @@ func (m *soakMode) run(ctx context.Context) (outcome, error) {
 		// Recovery and cleanup follow the faults and are part of the round.
 		const rest = 6 * time.Second
 		length := max(m.duration/time.Duration(m.rounds)-rest, 4*time.Second)
-		p := plan.Attack(m.seed+uint64(number-1), m.nodes, m.clients, length, m.faults, can)
+		p := catalog.Attack(m.seed+uint64(number-1), m.nodes, m.clients, length, m.faults, can)
 		p.Name = "soak"
 		return p
 	}
@@ -116,7 +117,7 @@ func (m *soakMode) judge(r traffic.Round) error {
 	if m.worst.status == exitPass || severity(o.status) > severity(m.worst.status) {
 		run.Exit, run.Reason = o.status, fmt.Sprintf("round %d of a soak test: %s", r.Number, o.explanation())
 		run.Checks = append(run.Checks, growth)
-		if _, err := publish.Write(m.report, run); err != nil {
+		if _, err := m.report.Write(run, timeline.Write); err != nil {
 			return err
 		}
 	}

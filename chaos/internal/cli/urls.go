@@ -7,8 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/quorumlock/redlock/chaos/cluster"
-	"github.com/quorumlock/redlock/chaos/internal/launch"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
 
@@ -24,7 +23,7 @@ const nodesEnv = "REDLOCK_NODES"
 func (f *flags) setURLs(value string) error {
 	b := &f.backend
 	if b.name == "urls" {
-		b.prefix = launch.NewKeyPrefix()
+		b.prefix = cluster.NewKeyPrefix()
 		if value == "" {
 			value = cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv))
 		}
@@ -53,7 +52,7 @@ func announce(f *flags) error {
 	case f.given["driver"]:
 		announceProgram(f, "the key that its requests name")
 	case f.scenario != "":
-		announceTraffic(f.out, launch.KeyPrefix) // the harness adds its own random part
+		announceTraffic(f.out, cluster.KeyPrefix) // the harness adds its own random part
 	default:
 		announceTraffic(f.out, f.backend.prefix)
 	}
@@ -63,7 +62,7 @@ func announce(f *flags) error {
 // announceProgram says that the harness cannot restrict the user's program to the given keys.
 func announceProgram(f *flags, keys string) {
 	f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
-		"gets the servers' credentials, and everything that it sends is forwarded. It should keep to %s.", launch.KeyPrefix, keys)
+		"gets the servers' credentials, and everything that it sends is forwarded. It should keep to %s.", cluster.KeyPrefix, keys)
 }
 
 // announceServers lists the servers and describes the faults. Its text is true for any lock.
@@ -105,5 +104,5 @@ The Redis user needs only these permissions:
   ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
   ACL SETUSER chaos resetchannels &redlock:wake:*
 Omit the last line on Redis 6.0.
-`, prefix, launch.KeyPrefix)
+`, prefix, cluster.KeyPrefix)
 }

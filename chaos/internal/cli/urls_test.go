@@ -18,12 +18,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/launch"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 const secret = "s3cret"
@@ -36,7 +36,7 @@ func ownMasters(t *testing.T, n int) (servers []*process.Server, urls []string) 
 	require.NoError(t, err)
 	servers = append(process.Nodes(t, n-1, process.Config{}), process.Nodes(t, 1, process.Config{TLS: authority})...)
 	var out strings.Builder
-	announceTraffic(&out, launch.KeyPrefix)
+	announceTraffic(&out, cluster.KeyPrefix)
 	for i, s := range servers {
 		for _, line := range regexp.MustCompile(`ACL SETUSER .*`).FindAllString(out.String(), -1) {
 			_, err := s.Do(strings.Fields(strings.Replace(line, "PASSWORD", secret, 1))...)
@@ -196,7 +196,7 @@ func TestTheConsentTextAndACLMatchTheTraffic(t *testing.T) {
 	process.Need(t)
 	t.Parallel()
 	servers, urls := ownMasters(t, 3)
-	calm, _ := plan.Named("calm")
+	calm, _ := catalog.Named("calm")
 	var out string
 	requireAsAnnounced(t, servers, slices.Max(calm.Make(1, 3).TTLs), func([]*process.Monitor) string {
 		out = runSafely(t, []string{plan.CrashClient}, "-backend", "urls", "-yes", "-urls", strings.Join(urls, ","))
@@ -288,7 +288,7 @@ func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
 	url := "rediss://" + process.Nodes(t, 1, process.Config{TLS: authority})[0].SecureAddr()
 	connect := func(ca string) error {
 		t.Setenv("REDLOCK_CA", ca)
-		setup := (&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: launch.KeyPrefix}, 1)
+		setup := (&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: cluster.KeyPrefix}, 1)
 		c, err := cluster.NewURLs(setup, []string{url})
 		if err != nil {
 			return err

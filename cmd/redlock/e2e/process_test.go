@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/internal/testbed"
 )
 
 // A place is the environment in which a test starts redlock.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/internal/testbed"
 )
 
 const module = "github.com/quorumlock/redlock"

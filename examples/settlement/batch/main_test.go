@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/postgres"
+	"github.com/quorumlock/redlock/internal/testbed/postgres"
 )
 
 // All tests share one PostgreSQL server, which is started on first use.

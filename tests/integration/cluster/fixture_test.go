@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/port"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/port"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 

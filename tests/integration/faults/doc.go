@@ -1,5 +1,5 @@
 // Package faults contains only tests. They run every lock operation against every fault of
-// chaos/testbed/proxy on every set of nodes. Each combination is called a cell, and runs once.
+// internal/testbed/proxy on every set of nodes. Each combination is called a cell, and runs once.
 //
 // TestSweep uses embedded nodes in fake time, with exact time limits:
 //

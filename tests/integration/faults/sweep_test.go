@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/internal/race"
 )
 
 var (
@@ -43,7 +43,7 @@ func chosen(t *testing.T) []*cell {
 			return !c.matches(*cellFlag)
 		case *allFlag:
 			return false
-		case testing.Short(), testbed.Race:
+		case testing.Short(), race.Enabled:
 			return !c.basic()
 		default:
 			return !c.usual()

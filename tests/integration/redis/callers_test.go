@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/internal/testbed/seeded"
 )
 
 // concurrently runs n callers and waits for them to return.
@@ -26,7 +26,7 @@ func arrivals(caller int, limit time.Duration) (pause func()) {
 	var draws uint64
 	return func() {
 		draws++
-		time.Sleep(chance.Dice(1).For(uint64(caller)).For(draws).In(0, limit))
+		time.Sleep(seeded.Dice(1).For(uint64(caller)).For(draws).In(0, limit))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 )
 
 // loseSets makes acquisitions until at least n SETs were written and will never be answered.

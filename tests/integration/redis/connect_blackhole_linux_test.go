@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // This failure simulates a firewall that drops packets. A dial blocks until the client's timeout,

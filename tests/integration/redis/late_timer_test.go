@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/embedded"
 )
 
 // A lateClock holds back its timers, as a busy machine or a suspended process does. The test later

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
-	"github.com/quorumlock/redlock/chaos/testbed/sentinel"
-	"github.com/quorumlock/redlock/chaos/testbed/skew"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/sentinel"
+	"github.com/quorumlock/redlock/internal/testbed/skew"
 )
 
 // A lossyNode starts a node. It returns the node's options, and a function that makes the node

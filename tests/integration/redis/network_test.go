@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/pipe"
+	"github.com/quorumlock/redlock/internal/testbed/pipe"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 

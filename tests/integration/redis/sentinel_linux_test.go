@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
-	"github.com/quorumlock/redlock/chaos/testbed/sentinel"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/sentinel"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // A sentinelHost runs a group's master and the Sentinel that the client uses.

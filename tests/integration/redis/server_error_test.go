@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // These tests cover the error replies of unhealthy or misconfigured servers.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 )
 
 // throttledClient returns a client of n low-latency nodes. The links to nodes[:slow] carry only

@@ -16,11 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -34,11 +32,11 @@ var stressPhases = []struct {
 	noQuorum bool
 }{
 	{},
-	{faults: []harness.Fault{{Name: plan.NoScript, Nodes: "all"}, {Name: plan.HangUp, Nodes: "1"}}},
-	{faults: []harness.Fault{{Name: plan.Pause, Nodes: "2,3"}}},
-	{faults: []harness.Fault{{Name: plan.Kill, Nodes: "4,5"}}},
-	{faults: []harness.Fault{{Name: plan.Pause, Nodes: "2,3"}, {Name: plan.Kill, Nodes: "4"}}, noQuorum: true},
-	{faults: []harness.Fault{{Name: plan.Pause, Nodes: "3"}, {Name: plan.Kill, Nodes: "5"}}},
+	{faults: []harness.Fault{{Name: "no-script", Nodes: "all"}, {Name: "hang-up", Nodes: "1"}}},
+	{faults: []harness.Fault{{Name: "pause", Nodes: "2,3"}}},
+	{faults: []harness.Fault{{Name: "kill", Nodes: "4,5"}}},
+	{faults: []harness.Fault{{Name: "pause", Nodes: "2,3"}, {Name: "kill", Nodes: "4"}}, noQuorum: true},
+	{faults: []harness.Fault{{Name: "pause", Nodes: "3"}, {Name: "kill", Nodes: "5"}}},
 }
 
 // Many callers share four clients and a few names while nodes fail. The test injects the faults
@@ -72,7 +70,7 @@ func testStressWithFaults(t *testing.T, l layer) {
 	}
 	s.runPhases(cluster)
 	t.Logf("%d grants", s.grants.Load())
-	assert.Empty(t, check.Overlaps(&history.History{Events: s.log.Events()}).List)
+	assertNoOverlap(t, (&history.History{Events: s.log.Events()}).Intervals())
 
 	deadline := time.Now().Add(l.limit(stressTTL + stressTimeout + 2*time.Second))
 	concurrently(len(nodes), func(i int) { s.checkRecovered(nodes[i].Addr, deadline) })
@@ -200,5 +198,17 @@ func (s *stress) checkRecovered(addr string, deadline time.Time) {
 			lock, err := client.TryAcquire(ctx, name, time.Minute)
 			return err == nil && poll(stressTimeout, func() bool { return len(keys(name)) == 1 }) && lock.Release(ctx) == nil
 		}), "a client no longer uses %s", addr)
+	}
+}
+
+func assertNoOverlap(t *testing.T, x *history.Intervals) {
+	for _, lock := range x.Locks {
+		var free time.Duration // since this time
+		for _, i := range lock.Beliefs {
+			if hold := x.Beliefs[i]; hold.Length() > 0 {
+				assert.GreaterOrEqual(t, hold.From, free, "two clients held %s", lock.Name)
+				free = max(free, hold.To)
+			}
+		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 // serversEnv names a comma-separated list of server binaries of other versions. .ci/servers

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func init() { programs["waiter"] = waiter }
@@ -72,7 +72,7 @@ func testWaiterCost(t *testing.T, l layer) {
 			_, err := fmt.Sscan(p.next("cpu")[len("cpu "):], (*int64)(&cpu))
 			require.NoError(t, err)
 			share := 0.02
-			if testbed.Race {
+			if race.Enabled {
 				share = 0.1
 			}
 			if l.timed {

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/skew"
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/skew"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // Servers expire keys by their wall clock, so a forward jump on one server loses that server's

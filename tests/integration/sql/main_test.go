@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite"
 
-	"github.com/quorumlock/redlock/chaos/testbed/mariadb"
-	"github.com/quorumlock/redlock/chaos/testbed/postgres"
-	"github.com/quorumlock/redlock/chaos/testbed/scratch"
 	"github.com/quorumlock/redlock/fence"
+	"github.com/quorumlock/redlock/internal/testbed/mariadb"
+	"github.com/quorumlock/redlock/internal/testbed/postgres"
+	"github.com/quorumlock/redlock/internal/testbed/scratch"
 )
 
 // hangGuard limits the wait for an event that must happen.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 // The test in testdata/contention links the release and the working tree into one program, so that

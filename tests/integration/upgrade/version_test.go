@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/internal/testbed"
 )
 
 const workingTree = "../../.."

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 )
 
 const periodRecord = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/done web [period 2025-06-28] 2025-06-28T01:00:00Z"

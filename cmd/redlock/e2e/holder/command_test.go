@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
+	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
 const name = "settle:2026-06"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app"
+	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
 
 // The test binary also acts as the command, for tests that interrupt it or read its log.

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/testbed"
 )
 
 // fillDays stores 100 successful periods for each of the daily jobs job1 to jobN. The last period

@@ -27,8 +27,8 @@ import (
 	_ "github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	_ "github.com/quorumlock/redlock/chaos/testbed/process"
 	_ "github.com/quorumlock/redlock/fence"
+	_ "github.com/quorumlock/redlock/internal/testbed/process"
 	_ "github.com/quorumlock/redlock/once"
 	_ "github.com/quorumlock/redlock/redlockgocron"
 	_ "github.com/quorumlock/redlock/redlockotel"

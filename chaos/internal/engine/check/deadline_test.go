@@ -1,0 +1,62 @@
+package check_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+)
+
+// grantedUntil returns a history in which token "a" is granted with the given deadline,
+// after the first nodes have set its key with the given expiries.
+func grantedUntil(deadline int, expiries ...int) *story {
+	s := newStory().with(watched).asks(0, 1)
+	for i, expiry := range expiries {
+		s.keeps(5, i+1, 1, "a", expiry)
+	}
+	return s.holds(10, 1, "a", deadline)
+}
+
+func TestADeadlineMustNotBeLaterThanTheExpiryOnAQuorum(t *testing.T) {
+	held := func() *story { return grantedUntil(990, 1000, 1000, 1000) }
+	extendedOn := func(nodes int) *story {
+		s := held()
+		for i := range nodes {
+			s.keeps(100, i+1, 1, "a", 1100)
+		}
+		return s.holds(105, 1, "a", 1090)
+	}
+	for _, test := range []struct {
+		name  string
+		wrong int
+		s     *story
+	}{
+		{"before the expiry", 0, held()},
+		{"at the expiry", 0, grantedUntil(1000, 1000, 1000, 1000)},
+		{"after the expiry", 1, grantedUntil(1001, 1000, 1000, 1000)},
+		{"a minority expires early", 0, grantedUntil(990, 500, 1000, 500, 1000, 1000)},
+		{"a majority expires early", 1, grantedUntil(990, 500, 1000, 500, 1000, 500)},
+		{"only a minority has the key", 1, grantedUntil(990, 1000, 1000)},
+		{"keys without a TTL", 0, grantedUntil(990, 0, 0, 0)},
+		{"extended on a quorum", 0, extendedOn(3)},
+		{"extended on a minority", 1, extendedOn(2)},
+		{"a node shortens the key", 1, held().keeps(100, 1, 1, "a", 500)},
+		{"a node deletes the key", 1, held().deletes(100, 1, "a", "a")},
+		{"a node replaces the key", 1, held().keeps(100, 1, 2, "b", 1100)},
+		{"deleted after the release", 0, held().releases(90, 1, "a").deletes(100, 1, "a", "a")},
+		{"a node loses its data", 0, held().keeps(100, 1, 1, "a", 100).holds(200, 1, "a", 990)},
+		{"a lost key does not cover an extension", 1, extendedOn(2).keeps(50, 3, 1, "a", 50).inOrder()},
+		{"nodes are not watched", 0, grantedUntil(990).with(func(h *history.Header) { h.Watched = false })},
+		{"real time", 0, grantedUntil(990).with(func(h *history.Header) { h.Exact = false })},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			found := check.Deadlines(&test.s.ends(3000, 0).History)
+			require.Equal(t, test.wrong, found.Count, "%v", test.s)
+			for _, f := range found.List {
+				require.Equal(t, check.CheckDeadline, f.Check)
+			}
+		})
+	}
+}

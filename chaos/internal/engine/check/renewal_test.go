@@ -1,0 +1,53 @@
+package check_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+)
+
+// renewed returns a history of a lock whose keep-alive has the given end time and maximum number of
+// extensions. Zero means no limit.
+func renewed(until, count int) *story {
+	s := newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900)
+	return s.then(10, history.Event{Kind: history.Renews, Client: 1, Name: "job", Token: "a", Until: ms(until), Count: count})
+}
+
+// lostBeside returns a history of a lock with keep-alive that is lost while node 1 is dead. The given
+// nodes have its key.
+func lostBeside(nodes ...int) *story {
+	s := renewed(0, 0)
+	for _, node := range nodes {
+		s.keeps(10, node, 1, "a", 1000)
+	}
+	return s.fault(100, "kill", 1, 0).loses(850, 1, "a")
+}
+
+func TestALockIsKeptAliveAsItsClientAsked(t *testing.T) {
+	for _, test := range []struct {
+		story string
+		wrong int
+		s     *story
+	}{
+		{"extended and released", 0, renewed(0, 0).holds(300, 1, "a", 1200).releases(1100, 1, "a")},
+		{"to the limit", 0, renewed(1200, 0).holds(300, 1, "a", 1200).loses(1100, 1, "a")},
+		{"beyond the limit", 1, renewed(1200, 0).holds(300, 1, "a", 1201)},
+		{"as often as allowed", 0, renewed(0, 1).holds(300, 1, "a", 1200).loses(1100, 1, "a")},
+		{"once more", 1, renewed(0, 1).holds(300, 1, "a", 1200).holds(600, 1, "a", 1500)},
+		{"lost without a reason", 1, renewed(0, 0).loses(850, 1, "a")},
+		{"lost after a fault", 0, renewed(0, 0).fault(100, "kill", 1, 0).heals(200, "kill", 1, 0).loses(850, 1, "a")},
+		{"lost beside a healthy quorum", 1, lostBeside(2, 3, 4)},
+		{"lost with a node of its quorum", 0, lostBeside(1, 2, 3)},
+		{"lost long after a fault", 1, renewed(0, 0).fault(100, "kill", 1, 0).heals(200, "kill", 1, 0).holds(1200, 1, "a", 2100).loses(2050, 1, "a")},
+		{"lost on a bad network", 0, renewed(0, 0).with(func(h *history.Header) { h.Reliable = false }).loses(850, 1, "a")},
+		{"a lock that is not kept alive", 0, newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900).loses(850, 1, "a")},
+		{"in real time", 0, renewed(0, 0).with(func(h *history.Header) { h.Exact = false }).loses(850, 1, "a")},
+	} {
+		t.Run(test.story, func(t *testing.T) {
+			require.Equal(t, test.wrong, check.Renewals(&test.s.ends(5000, 0).History).Count, "%v", test.s)
+		})
+	}
+}

@@ -1,0 +1,80 @@
+package check_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+)
+
+// options sets the clients' ConnectTimeout and RetryMax, and marks the network as fast and
+// reliable.
+func options(h *history.Header) {
+	h.Quick, h.Reliable, h.Connect, h.RetryMax = true, true, ms(5000), ms(500)
+}
+
+// keptBy returns a history in which client 1 holds the lock with token "a", and nodes 1 to n keep
+// its key until 1000 ms.
+func keptBy(n int) *story {
+	s := newStory().with(watched).with(options).asks(0, 1)
+	for node := 1; node <= n; node++ {
+		s.keeps(5, node, 1, "a", 1000)
+	}
+	return s.holds(10, 1, "a", 990)
+}
+
+func TestAReleaseMayNotHideALoss(t *testing.T) {
+	for _, test := range []struct {
+		story string
+		wrong int
+		s     *story
+	}{
+		{"in time", 0, keptBy(5).releases(100, 1, "a").released(105, history.OK, 100)},
+		{"after the loss, before the end", 0, keptBy(5).loses(900, 1, "a").released(985, history.OK, 980)},
+		{"after the end", 1, keptBy(5).loses(900, 1, "a").released(1001, history.OK, 995)},
+		{"after the end, but tried before", 0, keptBy(5).releases(900, 1, "a").released(950, history.NoQuorum, 900).released(1001, history.OK, 995)},
+		{"after the end, which it says", 0, keptBy(5).loses(900, 1, "a").released(1001, history.IsLost, 995)},
+		{"a quorum had it", 0, keptBy(3).releases(100, 1, "a").released(105, history.OK, 100)},
+		{"fewer had it", 1, keptBy(2).releases(100, 1, "a").released(105, history.OK, 100)},
+		{"fewer had it, which it says", 0, keptBy(2).releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"fewer had it, but another may have, for all that it knows", 0, keptBy(2).
+			fault(20, "partition", 5, 1).releases(100, 1, "a").released(105, history.OK, 100)},
+		{"a node had lost it before", 1, keptBy(3).deletes(50, 2, "a", "a").releases(100, 1, "a").released(105, history.OK, 100)},
+		{"nodes lose it because of the release", 0, keptBy(3).releases(100, 1, "a").deletes(102, 1, "a", "a").deletes(102, 2, "a", "a").
+			released(105, history.OK, 100)},
+		{"nodes were not watched", 0, keptBy(2).with(func(h *history.Header) { h.Watched = false }).
+			releases(100, 1, "a").released(105, history.OK, 100)},
+	} {
+		t.Run(test.story, func(t *testing.T) {
+			require.Equal(t, test.wrong, check.Lies(&test.s.History).Count, "%v", test.s)
+		})
+	}
+}
+
+func TestAReleaseInTimeIsNoLoss(t *testing.T) {
+	for _, test := range []struct {
+		story string
+		wrong int
+		s     *story
+	}{
+		{"held", 1, keptBy(5).releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"held by a quorum", 1, keptBy(3).releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"within StopMargin", 1, keptBy(5).loses(900, 1, "a").released(985, history.IsLost, 980)},
+		{"after the end", 0, keptBy(5).loses(900, 1, "a").released(995, history.IsLost, 991)},
+		{"a node had lost it", 0, keptBy(3).deletes(50, 2, "a", "a").releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"a node had lost it for a while", 0, keptBy(3).deletes(50, 2, "a", "a").keeps(60, 2, 1, "a", 1000).
+			releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"a node lost it before the release was there", 0, keptBy(3).releases(100, 1, "a").keeps(101, 2, 1, "a", 101).
+			deletes(102, 1, "a", "a").deletes(102, 3, "a", "a").released(105, history.IsLost, 100)},
+		{"a second release", 1, keptBy(5).releases(900, 1, "a").deletes(901, 1, "a", "a").deletes(901, 2, "a", "a").deletes(901, 3, "a", "a").
+			released(905, history.OK, 900).released(911, history.IsLost, 906)},
+		{"the client's clock was set", 0, keptBy(5).stepsClock(50, 1).releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"in real time", 0, keptBy(5).with(inRealTime).releases(100, 1, "a").released(105, history.IsLost, 100)},
+	} {
+		t.Run(test.story, func(t *testing.T) {
+			require.Equal(t, test.wrong, check.FalseLosses(&test.s.History).Count, "%v", test.s)
+		})
+	}
+}

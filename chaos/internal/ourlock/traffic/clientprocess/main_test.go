@@ -1,0 +1,12 @@
+package clientprocess
+
+import (
+	"testing"
+
+	"github.com/quorumlock/redlock/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Clear()
+	m.Run()
+}
