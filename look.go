@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/lease"
-	"github.com/quorumlock/redlock/internal/lockkey"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/lease"
+	"github.com/quorumlock/redlock/internal/lock/lockkey"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/token"
 	"github.com/quorumlock/redlock/internal/quote"
-	"github.com/quorumlock/redlock/internal/redisnode"
-	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 

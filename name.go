@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/lock/lockkey"
 	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/lease"
-	"github.com/quorumlock/redlock/internal/retry"
+	"github.com/quorumlock/redlock/internal/lock/lease"
+	"github.com/quorumlock/redlock/internal/lock/retry"
 	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 )

@@ -23,7 +23,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/command"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
-	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 func main() { os.Exit(run()) }

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {

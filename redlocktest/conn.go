@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/disconnect"
+	"github.com/quorumlock/redlock/internal/redis/disconnect"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/disconnect"
+	"github.com/quorumlock/redlock/internal/redis/disconnect"
 )
 
 // mode determines how a node treats incoming requests.

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/redis/resp"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // A network connects real clients to embedded servers in fake time. Each connection delays its

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // withOldServers runs test in fake time, with embedded servers whose uptime exceeds the restart

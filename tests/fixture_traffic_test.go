@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/redis/resp"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // A tappedClient is a connected client that counts the commands that it writes.

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 	"github.com/quorumlock/redlock/node"
 )
 

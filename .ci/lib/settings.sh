@@ -3,5 +3,5 @@
 # variables that package testenv keeps.
 
 for variable in "${!REDLOCK_@}"; do
-	grep -qF "\"$variable\"," internal/testenv/testenv.go || unset "$variable"
+	grep -qF "\"$variable\"," internal/testkit/testenv/testenv.go || unset "$variable"
 done

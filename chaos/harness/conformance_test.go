@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/anylock/rules"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 // A wrongLock is a mistake, with the rule that it breaks and the scenario that exposes it.

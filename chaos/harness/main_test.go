@@ -3,7 +3,7 @@ package harness_test
 import (
 	"testing"
 
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {

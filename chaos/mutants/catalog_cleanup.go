@@ -21,9 +21,9 @@ var cleanupMutants = []Mutant{
 		Name: "undo-only-where-yes", Breaks: "a rollback skips the nodes that did not answer the SET",
 		Edits: []Edit{
 			{"Token.dispatch", "r.Goal == Discard && !s.Touched()", "r.Op.Deletes() && r.Goal != Release && !s.Granted() && hit(true)"},
-			{"internal/ledger/ledger.go", "mine := e.key.isHeld() || e.open > 0", "mine := e.key.isHeld()"},
+			{"internal/lock/ledger/ledger.go", "mine := e.key.isHeld() || e.open > 0", "mine := e.key.isHeld()"},
 			{
-				"internal/ledger/ledger.go", "func (e *Entry) Touched()",
+				"internal/lock/ledger/ledger.go", "func (e *Entry) Touched()",
 				"func (e *Entry) Granted() bool { return e.key.isHeld() }\n\nfunc (e *Entry) Touched()",
 			},
 		},
@@ -57,13 +57,13 @@ var cleanupMutants = []Mutant{
 	{
 		Name: "second-set-forgotten", Breaks: "after one successful delete, the client assumes that no other delayed SET can arrive",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "e.open = int32(max(e.keys()-1, 0))", "e.open = int32(hit(0))"}},
+			"internal/lock/ledger/ledger.go", "e.open = int32(max(e.keys()-1, 0))", "e.open = int32(hit(0))"}},
 		Trials: simulated("late-sets"), Killers: []string{check.CheckHygiene},
 	},
 	{
 		Name: "late-set-not-counted", Breaks: "the client assumes that a SET that timed out will never arrive",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "		if current {\n			e.open++\n", "		if current && hit(false) {\n			e.open++\n"}},
+			"internal/lock/ledger/ledger.go", "		if current {\n			e.open++\n", "		if current && hit(false) {\n			e.open++\n"}},
 		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
 	},
 	{

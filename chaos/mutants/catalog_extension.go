@@ -43,7 +43,7 @@ var extensionMutants = []Mutant{
 		Name: "extension-shortens-the-key", Breaks: "an extension with a TTL below the remaining validity shortens the key's TTL, but not the lock's validity",
 		Edits: []Edit{
 			{
-				"internal/redisnode/lua/extend.lua", "	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n	end\n",
+				"internal/redis/redisnode/lua/extend.lua", "	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n	end\n",
 				"	if redis.call('PTTL', KEYS[1]) > tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n		return 2\n	end\n	redis.call('PEXPIRE', KEYS[1], ARGV[2])\n",
 			},
 			acceptReply2,

@@ -100,10 +100,10 @@ var fenceMutants = []Mutant{
 		Name: "validity-from-the-second-round", Breaks: "the validity starts at the second fencing round instead of the first round",
 		Edits: []Edit{
 			{
-				"internal/lockkey/result.go", "type Result struct",
+				"internal/lock/lockkey/result.go", "type Result struct",
 				"func (r Result) RoundStart() (time.Duration, bool) {\nreturn r.round.start, r.round.command.Op == node.OpNumber\n}\n\ntype Result struct",
 			},
-			{"internal/lockkey/result.go", "import (", "import (\n\"time\""},
+			{"internal/lock/lockkey/result.go", "import (", "import (\n\"time\""},
 			{
 				"acquisition.run", "key.Set(a.ctx)",
 				"key.Set(a.ctx)\nif at, second := votes.RoundStart(); second && !key.Granted() {\nstart = hit(at)\n}",

@@ -72,7 +72,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "swap-takes-any-key", Breaks: "a swap also replaces another client's key",
 		Edits: []Edit{
-			{"internal/redisnode/lua/swap.lua", "if found and found ~= ARGV[3] then\n", "if false then\n"},
+			{"internal/redis/redisnode/lua/swap.lua", "if found and found ~= ARGV[3] then\n", "if false then\n"},
 			{"redisnode.answerOfInteger", "n = -n", "n = hit(-n)"},
 		},
 		Trials: byLiveTest("TestSwapReplacesItsOldValueAlone"), Killers: []string{killTest},
@@ -258,8 +258,8 @@ var queueMutants = []Mutant{
 		Name: "queue-shortens-own-key", Breaks: "a duplicate queue command resets the TTL of a held key to the TTL of a grant",
 		// The script replies 2 instead of 1 if the key existed, which marks the mutant as reached.
 		Edits: []Edit{
-			{"internal/redisnode/lua/queue.lua", "if not found or redis.call(", "if true or redis.call("},
-			{"internal/redisnode/lua/queue.lua", "return 1", "return found and 2 or 1"},
+			{"internal/redis/redisnode/lua/queue.lua", "if not found or redis.call(", "if true or redis.call("},
+			{"internal/redis/redisnode/lua/queue.lua", "return 1", "return found and 2 or 1"},
 			{"answerOfQueue", "reply.Int == 1", "(reply.Int == 1 || reply.Int == 2 && hit(true))"},
 		},
 		Trials: byTransportTest("TestQueueDoesNotShortenItsOwnKey"), Killers: []string{killTest},

@@ -14,11 +14,11 @@ var releaseMutants = []Mutant{
 		Name: "delete-without-comparing", Breaks: "a release deletes the key without comparing its token",
 		Edits: []Edit{
 			{
-				"internal/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
+				"internal/redis/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
 				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 2\nend\nif found == ARGV[1] then\n",
 			},
 			acceptReply2,
-			{"internal/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
+			{"internal/redis/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
 			{"answerOfInteger", "case n == 3", "case n == 4 && hit(true):\n	return node.Answer{Vote: node.VoteYes}\ncase n == 3"},
 		},
 		Trials: onWire("calm"), Killers: []string{check.CheckOverlap},
@@ -54,7 +54,7 @@ var releaseMutants = []Mutant{
 	{
 		Name: "own-delete-is-a-loss", Breaks: "a key that the client's own earlier delete removed counts as lost by the node",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "if e.excuses > 0 {", "if e.excuses > 0 && hit(false) {"}},
+			"internal/lock/ledger/ledger.go", "if e.excuses > 0 {", "if e.excuses > 0 && hit(false) {"}},
 		Trials: simulated("late-sets", "random"), Killers: []string{check.CheckResult},
 	},
 	{
@@ -65,7 +65,7 @@ var releaseMutants = []Mutant{
 	{
 		Name: "unsent-set-counts", Breaks: "a SET that was never sent counts as one that may still arrive",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "if v == node.VoteNotSent {\n		return false", "if v == node.VoteNotSent {\n		v = hit(node.VoteUnknown)"}},
+			"internal/lock/ledger/ledger.go", "if v == node.VoteNotSent {\n		return false", "if v == node.VoteNotSent {\n		v = hit(node.VoteUnknown)"}},
 		Trials: byTest("TestReleaseWaitsForTheNodeThatHasTheLock"), Killers: []string{killTest},
 	},
 	{

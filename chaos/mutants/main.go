@@ -14,7 +14,7 @@
 //
 // Trials also overlay the runtime to make scheduling reproducible, so the first run recompiles the
 // standard library. One mutation is omitted because it does not change the behavior: task.merge in
-// internal/nodeset could take the newer count of expected keys (Copies) instead of the larger
+// internal/lock/nodeset could take the newer count of expected keys (Copies) instead of the larger
 // count, since the newer count comes from the node's ledger.
 package main
 

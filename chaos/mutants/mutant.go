@@ -64,11 +64,11 @@ func simulated(plans ...string) (trials []Trial) {
 const (
 	lockTests      = "tests"
 	liveTests      = "tests/integration/redis"
-	transportTests = "internal/redisnode"
+	transportTests = "internal/redis/redisnode"
 	harnessTests   = "chaos/harness"
 )
 
-// byTestIn returns a trial that runs a test of the package in dir, such as "internal/ledger".
+// byTestIn returns a trial that runs a test of the package in dir, such as "internal/lock/ledger".
 func byTestIn(dir, name string) []Trial { return []Trial{{Test: name, Package: dir}} }
 
 // byTest returns a trial that runs a test in lockTests.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // masters are in-process Redis masters that the server processes reach on loopback ports.

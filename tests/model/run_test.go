@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorumlock/redlock/internal/sampling"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/bench/internal/workload"
-	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 // errHelp is returned after the help text or the version was printed.

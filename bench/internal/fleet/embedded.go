@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/redis/resp"
 	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // An embeddedNode is an in-process node behind a proxy, which gives the node a TCP address and

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 // Machine describes the machine on which the benchmark ran.

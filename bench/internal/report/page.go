@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 var pageHead = `# Benchmark report

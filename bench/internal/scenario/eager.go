@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
-	"github.com/quorumlock/redlock/internal/redisnode"
-	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/internal/testkit/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/workload"
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 	"github.com/quorumlock/redlock/quorum"
 )
 

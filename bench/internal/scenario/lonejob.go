@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/workload"
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // loneJobs adds the cases of [Commands] that depend on elapsed time, such as idle PINGs and polls.

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // Price returns the scenario that counts the commands per lock of any client.

@@ -6,7 +6,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // Wire returns the scenario that measures network traffic and connections.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/redis/resp"
 )
 
 // Traffic is measured from the servers' point of view. Bytes exclude TCP and TLS overhead.

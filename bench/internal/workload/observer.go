@@ -10,9 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/quorumlock/redlock/internal/cost"
-	"github.com/quorumlock/redlock/internal/lockkey"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/lock/lockkey"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const (

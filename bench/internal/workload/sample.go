@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const (

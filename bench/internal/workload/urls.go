@@ -12,8 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/cost"
-	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // urlsEnv is the environment variable for the URLs. It keeps passwords off the command line, which

@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
-	"github.com/quorumlock/redlock/internal/program"
 	"github.com/quorumlock/redlock/internal/testbed/scratch"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/quorumlock/redlock/internal/program"
+	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
 // Main runs the command with the arguments of the process, and returns the exit status.

@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 // commandVariable is the environment variable that makes the test binary run the chaos command

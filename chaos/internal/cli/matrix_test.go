@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 func TestEveryPlanOfTheMatrixHasItsExpectedResult(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/docker"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 func TestRandomRestartsAreSafeWithTheGuard(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/planfile"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
-	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // urlsEnv is an alternative to -urls, because other users of the machine can see a command line.

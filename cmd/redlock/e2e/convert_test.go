@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // A backup is the job of "Convert a crontab line" on three hosts. Its programs are stand-ins that log

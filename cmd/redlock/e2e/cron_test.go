@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/internal/testbed"
 	"github.com/quorumlock/redlock/internal/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // A cron runs a user's crontab on a host, with cron's rules for variables and at a local time that the

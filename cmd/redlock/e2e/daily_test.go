@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // A daily is a fixture that runs daily jobs on three masters. The current period began 12 to 13

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // A workloadSpec has the security settings, variables and mounts of a StatefulSet, Deployment, Job or CronJob.

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/internal/testbed"
 	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // statusArgs returns the example's status arguments, with the metrics file in a temporary

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
-	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 func TestMastersAreMeasured(t *testing.T) {

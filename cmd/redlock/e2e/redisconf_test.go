@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // dataSettings returns the directives, in the syntax of redis.conf, that are not about access or paths.

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/internal/testbed/reexec"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 // An entry is a line of "Common schedules" that runs a job.

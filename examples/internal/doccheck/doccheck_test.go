@@ -14,7 +14,7 @@ import (
 	"github.com/yuin/goldmark/ast"
 	"golang.org/x/tools/txtar"
 
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 )
 
 func TestGoBlocksCompile(t *testing.T) {

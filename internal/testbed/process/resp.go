@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/internal/redis/resp"
 )
 
 // doTimeout guards against a hang in a command sent directly.

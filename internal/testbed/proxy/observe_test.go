@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/internal/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 func TestAnObserverSeesEachCommandWithItsReplyAndFault(t *testing.T) {

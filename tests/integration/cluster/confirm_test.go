@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
 )
 
 // These tests follow the rules Confirm and Grace in docs/algorithm.md.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
+	"github.com/quorumlock/redlock/internal/testkit/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/internal/testbed/pipe"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 var (

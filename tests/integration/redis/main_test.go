@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 // programEnv is the environment variable that makes the test binary run the named helper program

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 func init() { programs["waiter"] = waiter }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
+	"github.com/quorumlock/redlock/internal/testkit/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 

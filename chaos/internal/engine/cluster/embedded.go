@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // NewEmbedded returns a cluster of in-process miniredis nodes that run in real time, so nothing has

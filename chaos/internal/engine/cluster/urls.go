@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
-	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // NewURLs returns a cluster of user-supplied servers. Faults are injected only on the client side,

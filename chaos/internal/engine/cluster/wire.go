@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/clock"
-	"github.com/quorumlock/redlock/internal/embedded"
-	"github.com/quorumlock/redlock/internal/redisnode/redisnodetest"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
 

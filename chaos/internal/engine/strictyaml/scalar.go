@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // decodeScalar sets v if n is a valid scalar for it, and describes the values that v accepts. It

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/clock"
-	"github.com/quorumlock/redlock/internal/disconnect"
+	"github.com/quorumlock/redlock/internal/redis/disconnect"
 	"github.com/quorumlock/redlock/node"
 )
 

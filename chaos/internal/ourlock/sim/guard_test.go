@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
 var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestGuardedPlansOverlapWithoutTheGuard runs for each random plan and cluster size")

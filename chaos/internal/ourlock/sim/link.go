@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/disconnect"
+	"github.com/quorumlock/redlock/internal/redis/disconnect"
 	"github.com/quorumlock/redlock/internal/testbed/seeded"
 	"github.com/quorumlock/redlock/node"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
-	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/testkit/race"
 	"github.com/quorumlock/redlock/node"
 )
 

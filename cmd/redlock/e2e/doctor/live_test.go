@@ -19,10 +19,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
-	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/proxy"
-	"github.com/quorumlock/redlock/internal/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 // limit is a generous timeout that only guards against hangs.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 	"github.com/quorumlock/redlock/once"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // FailureCode returns the exit status for one node's error.

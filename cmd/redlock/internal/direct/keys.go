@@ -11,9 +11,9 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/jobs/record"
-	"github.com/quorumlock/redlock/internal/nodeset"
-	"github.com/quorumlock/redlock/internal/redisnode"
-	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/token"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 

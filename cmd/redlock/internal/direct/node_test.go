@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
-	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // The replies are scripted, because real servers on the same port would need several hosts.

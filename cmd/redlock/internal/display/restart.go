@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
 )
 
 // Restart returns the log attributes of a node that does not vote yet, as an inlined group. A

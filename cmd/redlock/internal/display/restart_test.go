@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
 )
 
 func TestRestartNamesANegativeUptime(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // A gap records why a fact could not be read.

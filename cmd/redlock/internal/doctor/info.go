@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // infoFields are the INFO fields that checks need. Other fields are ignored, so that a server

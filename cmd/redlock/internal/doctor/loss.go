@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const useLossGuard = "set -loss-guard (Options.LossGuard) on every client to the longest TTL, " +

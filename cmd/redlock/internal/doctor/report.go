@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 func printText(w io.Writer, f *fleet, found []finding) error {

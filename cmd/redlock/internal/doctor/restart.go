@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/cost"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // useGuard is the advice to enable the restart guard, which several findings share.

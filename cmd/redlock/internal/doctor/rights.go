@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // The features that need permissions, as findings name them.

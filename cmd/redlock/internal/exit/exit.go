@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // Verbatim returns a flag that stores its last value unchanged, if the check function accepts it.

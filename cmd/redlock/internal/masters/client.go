@@ -10,10 +10,10 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/outage"
-	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/duration"
-	"github.com/quorumlock/redlock/internal/nodelist"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 	"github.com/quorumlock/redlock/node"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
-	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 	"github.com/quorumlock/redlock/quorum"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/internal/nodelist"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 func hasPassword(a nodelist.Address) bool { return a.Password != "" }

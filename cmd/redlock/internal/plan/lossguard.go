@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/cost"
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/tools/cost"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 	"github.com/quorumlock/redlock/quorum"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // A span is a median and a high percentile, written 1m/15m. A single duration sets both.

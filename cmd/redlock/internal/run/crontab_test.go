@@ -26,7 +26,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/status"
-	"github.com/quorumlock/redlock/internal/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 

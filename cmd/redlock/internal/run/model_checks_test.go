@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/jobs/period"
-	"github.com/quorumlock/redlock/internal/sampling"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/once"
 )
 

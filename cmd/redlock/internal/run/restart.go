@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/internal/duration"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // noteNode logs that a node has restarted. It does not wait for the log, which can block and

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 

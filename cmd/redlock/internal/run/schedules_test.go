@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/recipe"
-	"github.com/quorumlock/redlock/internal/sampling"
+	"github.com/quorumlock/redlock/internal/testkit/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 // longSchedules returns the common schedules whose periods are a day or longer.

@@ -19,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/jobs/jobrun"
-	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/lock/token"
 )
 
 type forgetting struct {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/jobs/record"
-	"github.com/quorumlock/redlock/internal/nodeset"
-	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/token"
 )
 
 // maxConcurrentKeys limits how many keys of a job are read or deleted at a time.

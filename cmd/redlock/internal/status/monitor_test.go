@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
-	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 func TestAJobThatHangsStaysFailingAndItsHolderIsNamed(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/jobs/history"
 	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/tools/duration"
 )
 
 // A situation is a job's last three periods at one instant.

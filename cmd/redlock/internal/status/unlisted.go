@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/jobs/history"
 	"github.com/quorumlock/redlock/internal/jobs/period"
 	"github.com/quorumlock/redlock/internal/jobs/record"
-	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
 )
 
 // futurePeriods is how far ahead a job is read if its keys have not been listed.

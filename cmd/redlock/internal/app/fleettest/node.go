@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/embedded"
 )
 
 // A Node is an embedded node that listens on a Unix socket. Unlike a port, the socket cannot be

@@ -1,0 +1,103 @@
+package lockkey
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/redis/disconnect"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A node is in doubt if it may lack a held key: it has not accepted the key, has denied an extension, or
+// its connection has ended. This file tracks those nodes until they have the key, so that the holder can
+// repair them early.
+
+// WatchDoubts calls Hooks.Doubted if a node is in doubt, and whenever an answer adds another. From now
+// on, the caller must report ended connections with Disconnected.
+func (k *Key) WatchDoubts() {
+	t := &k.tracker
+	t.mu.Lock()
+	for i, m := range k.nodes().Members {
+		if m.DisconnectedSince(t.votedAt) {
+			t.doubted |= nodeset.Bit(i)
+		}
+	}
+	t.watched = true
+	doubted := t.doubted != 0
+	t.mu.Unlock()
+
+	if doubted {
+		t.env.Hooks.Doubted(t.value)
+	}
+}
+
+// Doubted returns the nodes that are in doubt.
+func (k *Key) Doubted() nodeset.Mask {
+	k.tracker.mu.Lock()
+	defer k.tracker.mu.Unlock()
+	return k.tracker.doubted
+}
+
+// Disconnected records that the connection to the key's server on node i has ended.
+func (k *Key) Disconnected(i int) {
+	k.tracker.mu.Lock()
+	defer k.tracker.mu.Unlock()
+	k.tracker.doubted |= nodeset.Bit(i)
+}
+
+// Probe reads the key on node i, and returns nil if the node answers without an error. The read does not
+// use the key's token, so it delays none of its requests. Unlike [Inspect], Probe continues during a
+// shutdown, which may be waiting for the holder.
+func (k *Key) Probe(i int) error {
+	r := sendLook(context.Background(), k.tracker.env, k.Path(), ^nodeset.Bit(i), k.tracker.timeout)
+	if err := r.wait(context.Background(), k.nodes().Activity.Closed); err != nil {
+		return err
+	}
+
+	reply := r.replies()[i]
+	if reply.Vote.Denies() { // every successful read has such a vote
+		return nil
+	}
+	return cmp.Or(reply.Err, node.ErrTimeout)
+}
+
+// DisconnectHandler implements disconnect.Listener.
+func (r *round) DisconnectHandler(i int) disconnect.Handler { return r.nodes().Members[i].Disconnected }
+
+// trackDoubt updates the doubts after a node's answer to req, whose round began at start.
+func (t *tracker) trackDoubt(req *node.Request, a node.Answer, start time.Duration) {
+	sets, extends := req.Op.Sets() && req.Op != node.OpQueue, req.Op == node.OpExtend
+	switch {
+	case !sets && !extends:
+	case a.Vote == node.VoteYes:
+		t.trust(req.Index, start)
+	case a.Vote == node.VoteError && !redisnode.IsTransient(a.Err): // another try would fail too
+	case sets || a.Vote.Denies():
+		t.doubt(req.Index)
+	}
+}
+
+// trust records that node i has had the key in a round that began at start.
+func (t *tracker) trust(i int, start time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.votedAt = cmp.Or(t.votedAt, start)
+	if !t.env.Nodes.Members[i].DisconnectedSince(start) { // otherwise the reply may be from a former master
+		t.doubted &^= nodeset.Bit(i)
+	}
+}
+
+// doubt records that node i may lack the key.
+func (t *tracker) doubt(i int) {
+	t.mu.Lock()
+	report := t.watched && !t.doubted.Has(i)
+	t.doubted |= nodeset.Bit(i)
+	t.mu.Unlock()
+
+	if report {
+		t.env.Hooks.Doubted(t.value)
+	}
+}

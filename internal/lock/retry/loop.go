@@ -1,0 +1,314 @@
+package retry
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lock/lockkey"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+)
+
+// headStart is the time that a waiter gets to take the lock after this client's release has woken it.
+// Calls of this client that do not queue wait that long, or RetryMin if that is shorter.
+const headStart = 10 * time.Millisecond
+
+// A Loop paces the attempts of one acquisition. Follow each successful call of Next with
+// Acquired or Failed. A Loop is not safe for concurrent use.
+type Loop struct {
+	scheduler *Scheduler
+	ctx       context.Context
+	waiting   context.Context // see LimitWaiting; nil once it has replaced ctx
+	id        uint64
+	waiter    waiter
+	place     Place
+	planner   planner
+	budget    Budget
+	spot      queueSpot
+	watch     queueWatch
+
+	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
+	step        step          // what precedes the next attempt
+	last        *Failure      // the latest failure that was recorded, or nil
+	earlier     *Failure      // see SetEarlierFailure
+	behind      bool          // another caller is first in the wait list
+	interrupted bool          // ctx ended or the client is draining
+	slot        chan struct{} // the semaphore that the current attempt holds, or nil
+	delayed     *lockkey.Key  // the latest attempt that the loss guard has delayed, or nil
+	throttled   bool          // an attempt had to wait for a slot
+	connectWait time.Duration // time spent connecting without success in the current series
+}
+
+// NewLoop returns the loop for one acquisition, which ends with ctx. id is passed to the hooks.
+func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, policy Policy) *Loop {
+	return &Loop{
+		scheduler: s, ctx: ctx, id: id, waiter: waiter{spec: spec},
+		planner: planner{Policy: policy}, budget: s.NewBudget(spec.Key, policy.RetryFor),
+	}
+}
+
+// SetEarlierFailure gives the loop the latest failure of a set's other loops, or nil. The loop reports
+// that failure if it runs out of time without evidence of its own.
+func (l *Loop) SetEarlierFailure(earlier *Failure) {
+	if earlier != nil && earlier.Class == Held && l.planner.Confirm {
+		// SkipHeld must not skip a job for a possible leftover, or for a name that the set has won since.
+		if earlier.Unconfirmed || earlier.Name != l.waiter.spec.Name {
+			return
+		}
+	}
+	l.earlier = earlier
+}
+
+// LimitWaiting makes the loop end with waiting, which descends from the loop's context, as soon as
+// the loop knows why the caller cannot have the lock.
+func (l *Loop) LimitWaiting(waiting context.Context) { l.waiting = waiting }
+
+// applyWaitLimit implements LimitWaiting.
+func (l *Loop) applyWaitLimit() {
+	if l.waiting == nil {
+		return
+	}
+	if heldHere, _, current := l.evidence(); heldHere || current {
+		l.ctx, l.waiting = l.waiting, nil
+	}
+}
+
+// Next waits until the next attempt is due, and returns its key. It returns false if the
+// acquisition is over; see Result.
+func (l *Loop) Next() (*lockkey.Key, bool) {
+	if l.key == nil {
+		l.join()
+	}
+	for !l.interrupted && !l.step.stop {
+		l.applyWaitLimit()
+		if l.advance() {
+			l.keepReason()
+			return l.key, true
+		}
+	}
+	if l.interrupted {
+		l.last = l.conclude() // before leaving, because an empty wait list forgets its failure
+	}
+	l.leave()
+	return nil, false
+}
+
+// keepReason records why the caller has had to wait in line. A set reports that reason if this wait
+// has left it no time for its other names. Every other call needs the reason too, so that plan does
+// not replace a known holder with an inconclusive vote.
+func (l *Loop) keepReason() {
+	if entry := l.place.entry; entry == nil || !entry.Contended() {
+		return
+	}
+	if _, latest, current := l.evidence(); current {
+		l.last = latest
+	}
+}
+
+// advance performs the next wait of the loop, and reports whether l.key is ready for its attempt.
+func (l *Loop) advance() bool {
+	if l.behind {
+		return l.await(l.ctx, l.place.entry.Ready(), nil) && l.takeOver()
+	}
+	if !l.delay() {
+		return false
+	}
+	if l.step.awaitRepair && l.isRepairDue() {
+		l.step = l.planner.awaitRepair(l.scheduler.nodes.Now(), l.key.Value().Jitter)
+		return false
+	}
+	if l.step.queue && l.awaitGrant() {
+		return true
+	}
+	return !l.interrupted && l.admit()
+}
+
+// Place returns the caller's place in the wait list, which the lock must give up when it ends.
+func (l *Loop) Place() Place { return l.place }
+
+// Acquired records that the current attempt succeeded.
+func (l *Loop) Acquired(elapsed time.Duration) {
+	l.FreeSlot()
+	l.budget.Answered()
+	l.reportAttempt(l.planner.tries+1, elapsed, nil)
+	if l.place.entry != nil {
+		l.place.entry.Hold(l.key.Granted())
+	}
+}
+
+// Delayed records that the loss guard delays the current attempt. That is the failure to report
+// if this caller, or a local waiter behind it, gives up.
+func (l *Loop) Delayed(replies nodeset.Partial) {
+	l.delayed = l.key
+	l.record(&Failure{Class: NoQuorum, Replies: replies, Guarded: true}, l.scheduler.nodes.Now())
+}
+
+// StopRetrying makes the current attempt the last.
+func (l *Loop) StopRetrying() { l.planner.final = true }
+
+// Failed records that the current attempt, which began at start, failed after elapsed.
+func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
+	l.FreeSlot()
+	if report.Err != nil {
+		l.interrupted = true
+		l.startYielding()
+		// If every call ends before the node timeout, this is the only failed attempt that metrics see.
+		if outage := l.outage(); outage != nil && l.ctx.Err() != nil {
+			l.reportAttempt(l.planner.tries+1, elapsed, outage)
+		}
+		return
+	}
+	f := l.scheduler.classifier.classify(report)
+	f.Overloaded = report.Late && elapsed > 2*l.waiter.spec.NodeTimeout // longer than the nodes may take for two rounds
+	f.ConnectWait = l.connectWait
+	l.plan(f, report.RoundTrip, start, elapsed)
+	if l.step.probe {
+		lockkey.ProbeSuspects(&l.waiter.spec)
+	}
+	if l.step.inspect {
+		if replies, ok := l.inspect(l.ctx, 0); ok {
+			l.planner.holder.observeTTLs(replies, l.scheduler.nodes.Now())
+		}
+	}
+}
+
+// inspect reads the key on the nodes that are neither suspect nor in skip. It returns false if it
+// was interrupted.
+func (l *Loop) inspect(ctx context.Context, skip nodeset.Mask) (nodeset.Complete, bool) {
+	spec := &l.waiter.spec
+	suspects, _ := l.scheduler.nodes.Suspects()
+	replies, err := lockkey.Inspect(ctx, spec.Env, spec.Key, suspects|skip, spec.NodeTimeout)
+	return replies, err == nil
+}
+
+// Result returns why Next returned false or, until then, why the caller has had to wait. The failure
+// is Undecided if no reason is known.
+func (l *Loop) Result() (f *Failure, interrupted bool) {
+	if l.last == nil {
+		return &Failure{Name: l.waiter.spec.Name, Overloaded: l.isOverloaded()}, l.interrupted
+	}
+	return l.last, l.interrupted
+}
+
+// plan chooses the step that follows failure f.
+func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
+	nodes, try := l.scheduler.nodes, l.planner.tries+1
+	queueNode := slices.ContainsFunc(nodes.Members, func(m *nodeset.Member) bool { return m.CanQueue(l.waiter.spec.Key) })
+	a := attempt{now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter}
+	if !f.votesAt.IsZero() {
+		a.votesIn = max(time.Until(f.votesAt), 1)
+	}
+	l.step = l.planner.next(f, a)
+	if f.yielded { // try again as soon as a bare quorum may be kept
+		l.step.delay = min(l.step.delay, max(l.yieldLeft(), l.planner.RetryMin))
+	}
+	l.reportAttempt(try, elapsed, f)
+
+	asked := start
+	if l.delayed == l.key { // the failure also concerns the callers that have joined during the delay
+		asked += elapsed
+	}
+	if f.Class != Undecided {
+		l.record(f, asked)
+		l.interrupted = l.planner.Wait && l.ctx.Err() != nil
+		l.spendBudget(f, a.now-start+l.connectWait)
+		l.connectWait = 0
+	} else if f.showsContention() && (l.last == nil || l.last.Class != Held) {
+		l.record(f, asked) // in case the call runs out of time before the series ends
+	}
+}
+
+// spendBudget reports a series that has ended with f after took. If the call is about to give up and
+// its budget allows a retry, spendBudget replaces the step.
+func (l *Loop) spendBudget(f *Failure, took time.Duration) {
+	errs := errorsOf(f.Replies)
+	writeFailed := len(errs) > l.scheduler.nodes.Spare()
+	answered := f.Class != NoQuorum && !f.Unconfirmed
+
+	switch {
+	case answered && writeFailed: // the rollback has read the holder's key, so an outage of writes continues
+		l.budget.endOutage(&l.scheduler.outages)
+	case answered:
+		l.budget.Answered()
+	case f.Class == NoQuorum && writeFailed:
+		pause, again := l.budget.Failed(l.ctx, took, errs)
+		if again && l.step.stop && !l.planner.final {
+			l.step = step{retry: true, delay: pause}
+		}
+	default:
+		// The obstacle was a possible holder, a guard or a delay in this process.
+	}
+}
+
+// record keeps the latest failure and shares it with local waiters. asked is when the
+// underlying requests began.
+func (l *Loop) record(f *Failure, asked time.Duration) {
+	f.Name = l.waiter.spec.Name
+	l.last = f
+	if l.place.entry != nil {
+		l.place.entry.Fail(f, asked)
+	}
+}
+
+// delay sleeps for the step's delay, and returns false if the loop has ended.
+//
+// If another caller of this client starts to wait for the lock, the backoff ends after
+// RetryMin. The nodes may have recovered, and the new caller should not inherit a long delay.
+func (l *Loop) delay() bool {
+	d := l.step.delay
+	if d <= 0 {
+		return true
+	}
+	l.reportWait(d, "")
+	if l.step.retry {
+		l.step.stop = !l.budget.Wait(l.ctx, l.scheduler.nodes.Activity.Draining, d)
+		l.checkInterrupted()
+		return !l.step.stop
+	}
+	if entry := l.place.entry; entry != nil && l.step.backoff {
+		return l.sleep(l.ctx, l.planner.RetryMin, nil) && l.sleep(l.ctx, d-l.planner.RetryMin, entry.Joined())
+	}
+	return l.sleep(l.ctx, d, nil)
+}
+
+// sleep waits for d or for wake. Its result is that of await.
+func (l *Loop) sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	over := make(chan struct{})
+	defer l.scheduler.nodes.Clock.AfterFunc(d, func() { close(over) }).Stop()
+	return l.await(ctx, over, wake)
+}
+
+// await waits for either channel. It returns false if ctx ends or the client starts draining.
+func (l *Loop) await(ctx context.Context, a, b <-chan struct{}) bool {
+	select {
+	case <-a:
+		return true
+	case <-b:
+		return true
+	case <-ctx.Done():
+	case <-l.scheduler.nodes.Activity.Draining.Done():
+	}
+	l.checkInterrupted()
+	return false
+}
+
+func (l *Loop) checkInterrupted() {
+	l.interrupted = l.ctx.Err() != nil || l.scheduler.nodes.Activity.IsDraining()
+}
+
+func (l *Loop) call() Call { return Call{l.waiter.spec.Context, l.waiter.spec.Name, l.id} }
+
+func (l *Loop) reportAttempt(try int, elapsed time.Duration, f *Failure) {
+	if hook := l.scheduler.hooks.Attempt; hook != nil {
+		hook(l.call(), l.key.Value().Token(), try, elapsed, f)
+	}
+}
+
+func (l *Loop) reportWait(d time.Duration, node string) {
+	if hook := l.scheduler.hooks.Blocked; hook != nil && l.planner.waitsForHolders() {
+		hook()
+	}
+	if hook := l.scheduler.hooks.Wait; hook != nil {
+		hook(l.call(), d, node)
+	}
+}
