@@ -75,6 +75,6 @@
 // The order of the tokens does not depend on A1, A2 or A4, but on:
 //
 //   - A5, counters: from the earlier acquisition to the end of the later one, N - quorum + 1
-//     nodes keep their counters. Failing that, the later client's wall clock is ahead of the
-//     earlier token, which is a time in microseconds.
+//     nodes keep their counters at or above the earlier token. Failing that, the later client's
+//     wall clock is ahead of the earlier token, which is a time in microseconds.
 package redlock
