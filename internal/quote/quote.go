@@ -21,6 +21,22 @@ func Printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
+// Clean returns s as one printable line. White space becomes a space, and control characters and
+// invalid UTF-8 become a question mark.
+func Clean(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == unicode.ReplacementChar:
+			return '?'
+		case unicode.IsSpace(r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return '?'
+		}
+		return r
+	}, strings.ToValidUTF8(s, "?"))
+}
+
 // IfNeeded returns s if it is printable and at most limit bytes long, and Always(s, limit)
 // otherwise.
 func IfNeeded(s string, limit int) string {

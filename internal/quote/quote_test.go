@@ -23,6 +23,10 @@ func TestUnsafeTextIsQuotedAndTruncated(t *testing.T) {
 	}
 }
 
+func TestCleanReturnsOnePrintableLine(t *testing.T) {
+	assert.Equal(t, "é b ?[2J??", Clean("é\nb\t\x1b[2J\xff\u202e"))
+}
+
 func TestLongNamesAreShortened(t *testing.T) {
 	full := strings.Repeat("x", MaxValue)
 	for _, c := range []struct{ in, short, quoted string }{

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorumlock/redlock/internal/table"
+	"github.com/jedib0t/go-pretty/v6/table"
+
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 // A sheet has a row for each case and client, and a column for each quantity.
@@ -86,12 +88,29 @@ func (s *Sample) cell(spread bool) string {
 	return c
 }
 
+// markdownEscaper keeps a cell from starting an HTML tag. "<=" cannot start one, so it stays readable.
+var markdownEscaper = strings.NewReplacer("<=", "<=", "<", "&lt;")
+
 func (t sheet) markdown() string {
-	all := table.New(t.head...)
-	for _, row := range t.rows {
-		all.Add(row...)
+	var titles table.Row
+	for _, title := range t.head {
+		titles = append(titles, markdownEscaper.Replace(title))
 	}
-	var b strings.Builder
-	_ = all.WriteMarkdown(&b) // a Builder does not fail
-	return b.String()
+
+	out := t.body(func(cell string) string { return markdownEscaper.Replace(quote.Clean(cell)) })
+	out.AppendHeader(titles)
+	return out.RenderMarkdown() + "\n"
+}
+
+// body returns a table of the rows, with each cell passed through format.
+func (t sheet) body(format func(string) string) table.Writer {
+	out := table.NewWriter()
+	for _, cells := range t.rows {
+		var row table.Row
+		for _, cell := range cells {
+			row = append(row, format(cell))
+		}
+		out.AppendRow(row)
+	}
+	return out
 }

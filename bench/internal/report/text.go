@@ -5,10 +5,12 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/quorumlock/redlock/bench/internal/terminal"
-	"github.com/quorumlock/redlock/internal/table"
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait"}
@@ -58,44 +60,48 @@ func (t sheet) text() string {
 	var parts []string
 	for from, to := t.keys, t.keys; from < len(t.head); from = to {
 		to++
-		for to < len(t.head) && t.part(from, to+1).Width() <= terminal.Width {
+		for to < len(t.head) && text.LongestLineLen(t.part(from, to+1)) <= terminal.Width {
 			to++
 		}
-		var b strings.Builder
-		_ = t.part(from, to).WriteText(&b)                          // a Builder does not fail
-		parts = append(parts, strings.TrimPrefix(b.String(), "\n")) // drop an empty header line
+		parts = append(parts, t.part(from, to))
 	}
 	return strings.Join(parts, "\n")
 }
 
-// part returns a table of the key columns and the columns in [from, to). An empty first column
-// indents the table.
-func (t sheet) part(from, to int) *table.Table {
-	pick := func(row []string) []string { return slices.Concat([]string{""}, row[:t.keys], row[from:to]) }
-	part := table.New(pick(t.titles())...)
-	for _, row := range t.rows {
-		part.Add(pick(row)...)
+// part formats the key columns and the columns in [from, to) as an indented table.
+func (t sheet) part(from, to int) string {
+	var titles table.Row
+	var columns []table.ColumnConfig
+	for i := range t.head {
+		column := table.ColumnConfig{Number: i + 1, VAlignHeader: text.VAlignBottom}
+		if i >= t.keys {
+			column.Align = text.AlignRight
+			column.AlignHeader = text.AlignRight
+			column.Hidden = i < from || i >= to
+		}
+		columns = append(columns, column)
+		titles = append(titles, t.title(i))
 	}
-	return part
+
+	out := t.body(quote.Clean)
+	out.AppendHeader(titles)
+	out.SetColumnConfigs(columns)
+	out.SetStyle(table.Style{Box: table.BoxStyle{PaddingLeft: "  "}})
+	out.SuppressTrailingSpaces()
+	return out.Render() + "\n"
 }
 
-// titles returns the column titles for [table.New]. Each title is wrapped to two lines, so that it
-// widens its column as little as possible.
-func (t sheet) titles() []string {
-	titles := make([]string, len(t.head))
-	for i, head := range t.head {
-		width := 0
-		for _, row := range t.rows {
-			width = max(width, utf8.RuneCountInString(row[i]))
-		}
-		for len(table.Wrap(head, width)) > 2 {
-			width++
-		}
-		lines := append([]string{""}, table.Wrap(head, width)...)
-		titles[i] = strings.Join(lines[len(lines)-2:], "\n")
-		if i >= t.keys {
-			titles[i] = ">" + titles[i]
-		}
+// title wraps a column's title to two lines, so that it widens the column as little as possible.
+func (t sheet) title(column int) string {
+	title := t.head[column]
+	width := text.LongestLineLen(strings.ReplaceAll(title, " ", "\n")) // the longest word
+	for _, row := range t.rows {
+		width = max(width, text.StringWidth(row[column]))
 	}
-	return titles
+	for strings.Count(text.WrapSoft(title, width), "\n") > 1 {
+		width++
+	}
+
+	first, second, _ := strings.Cut(text.WrapSoft(title, width), "\n")
+	return strings.TrimSpace(strings.TrimSpace(first) + "\n" + second) // WrapSoft pads its lines
 }

@@ -8,11 +8,11 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 type listMode struct{ *runner }
@@ -37,7 +37,7 @@ func (m listMode) printFaults() error {
 		clusters[b.name] = c
 	}
 	m.say("\nFaults, for scenario files and -faults:")
-	faults := table.New("FAULT", "BACKENDS", "EFFECT")
+	faults := humanize.NewTable("FAULT", "BACKENDS", "EFFECT")
 	for _, f := range plan.Faults {
 		faults.Add(f.Name, cmp.Or(strings.Join(where(clusters, f), " "), "none on this machine"), f.About)
 	}
@@ -52,7 +52,7 @@ func (m listMode) printFaults() error {
 
 func (m listMode) printPlans() error {
 	m.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
-	kept, broken := table.New("PLAN", "SCENARIO", "EXPECTED"), table.New("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
+	kept, broken := humanize.NewTable("PLAN", "SCENARIO", "EXPECTED"), humanize.NewTable("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
 	for _, maker := range catalog.All {
 		if p := maker.Make(m.seed, m.nodes); p.Class == history.OutOfModel {
 			broken.Add(p.Name, p.Breaks, p.About, p.Expect)
@@ -70,7 +70,7 @@ func (m listMode) printPlans() error {
 
 func (m listMode) printScenarios() error {
 	m.say("Scenarios for -scenario, which can test any lock. The name of a set stands for its scenarios:")
-	list := table.New("NAME", "SETS", "BREAKS", "REQUIRES", "DESCRIPTION")
+	list := humanize.NewTable("NAME", "SETS", "BREAKS", "REQUIRES", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, p, err := loadShipped(name)
 		if err != nil {

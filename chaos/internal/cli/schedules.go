@@ -14,7 +14,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // schedulesMode runs a built-in plan with many seeds, in simulated time.
@@ -67,7 +66,7 @@ func (m schedulesMode) run(ctx context.Context) (outcome, error) {
 
 func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) error {
 	if len(t.seen) > 0 {
-		faults := table.New("fault", ">verified")
+		faults := humanize.NewTable("fault", ">verified")
 		for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
 			faults.Add(fault, humanize.Thousands(t.seen[fault]))
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // A Run is the result of one conformance scenario.
@@ -190,7 +189,7 @@ func (r *Run) hasExtension() bool {
 
 // WriteText writes the rows as a table for a terminal.
 func WriteText(w io.Writer, rows []Row) error {
-	t := table.New("rule", "result", "detail")
+	t := humanize.NewTable("rule", "result", "detail")
 	for _, r := range rows {
 		detail := r.Detail
 		if r.Status != check.Passed && len(r.Scenarios) > 0 {

@@ -1,5 +1,4 @@
-// Package humanize formats numbers, durations and names for
-// human-readable output.
+// Package humanize formats numbers, durations, names and tables for human-readable output.
 package humanize
 
 import (
@@ -9,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/table"
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 // Quoted returns a lock's name in quotes, on one line and cut to 40 characters. The name may
@@ -28,7 +27,7 @@ func Shortened(s string, limit int) string {
 }
 
 // Clean returns s as one printable line, replacing control characters and invalid UTF-8.
-func Clean(s string) string { return table.Clean(s) }
+func Clean(s string) string { return quote.Clean(s) }
 
 // Short abbreviates a lock token to at most 8 bytes of the part before its first slash.
 func Short(token string) string {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // statuses is the order in which reports list checks.
@@ -21,7 +20,7 @@ func (s *Summary) writeChecks(out *bytes.Buffer) {
 	}
 	out.WriteByte('\n')
 	if s.Lock != "" {
-		t := table.New("check", "result", "detail")
+		t := humanize.NewTable("check", "result", "detail")
 		for _, c := range s.Checks {
 			t.Add(c.Name, string(c.Status), c.Detail)
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // A Line is one plan of the assumption matrix: an assumption that is kept or broken, and the
@@ -29,8 +28,8 @@ func (m Matrix) WriteText(w io.Writer) error { return m.table().WriteText(w) }
 // WriteMarkdown writes the matrix as Markdown.
 func (m Matrix) WriteMarkdown(w io.Writer) error { return m.table().WriteMarkdown(w) }
 
-func (m Matrix) table() *table.Table {
-	t := table.New("assumption", "plan", ">grants", ">overlaps", ">lost\nupdates", ">lost if\nfenced", "result")
+func (m Matrix) table() *humanize.Table {
+	t := humanize.NewTable("assumption", "plan", ">grants", ">overlaps", ">lost\nupdates", ">lost if\nfenced", "result")
 	for i := range m {
 		l := &m[i]
 		t.Add(l.Assumption, l.Plan, humanize.Thousands(l.Grants), humanize.Thousands(l.Overlaps), humanize.Thousands(l.LostUpdates), humanize.Thousands(l.FencedLost), check.Verdict(l.Verdict).Label())

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // A SoakRound is a line of rounds.jsonl: the figures of one round of a soak.
@@ -78,7 +77,7 @@ func (s *Soak) Overlaps() int { return s.counts.Overlaps }
 // round.
 func (s *Soak) WriteText(w io.Writer) error {
 	var out bytes.Buffer // buffer the output, so that only the final write can fail
-	t := table.New("fault", ">verified/injected", ">duration", ">grants/s during", ">slowest recovery")
+	t := humanize.NewTable("fault", ">verified/injected", ">duration", ">grants/s during", ">slowest recovery")
 	for _, fault := range slices.Sorted(maps.Keys(s.attacks)) {
 		a := s.attacks[fault]
 		t.Add(fault, a.verified(), a.duration(), a.rate(), a.slowestRecovery())
@@ -87,7 +86,7 @@ func (s *Soak) WriteText(w io.Writer) error {
 		_ = t.WriteText(&out)
 		out.WriteString(faultLegend + "\n")
 	}
-	t = table.New("idle after", ">heap", ">goroutines", ">client heap", ">client goroutines", ">events checked", ">grants")
+	t = humanize.NewTable("idle after", ">heap", ">goroutines", ">client heap", ">client goroutines", ">events checked", ">grants")
 	for _, i := range s.shown() {
 		r := &s.rounds[i]
 		client, goroutines := "-", "-"

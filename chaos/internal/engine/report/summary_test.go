@@ -124,7 +124,7 @@ all kept                          calm  12,345         0        0        0  no v
 A1 broken: a node's clock is set  a|b        9         3        1        2  expected violation
 `, text.String())
 	assert.Equal(t, `| assumption | plan | grants | overlaps | lost updates | lost if fenced | result |
-| --- | --- | ---: | ---: | ---: | ---: | --- |
+| --- | --- | ---:| ---:| ---:| ---:| --- |
 | all kept | calm | 12,345 | 0 | 0 | 0 | no violation |
 | A1 broken: a node's clock is set | a\|b | 9 | 3 | 1 | 2 | expected violation |
 `, page.String())

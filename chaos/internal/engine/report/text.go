@@ -11,7 +11,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/internal/table"
 )
 
 // shownFindings is how many findings are printed; the folder has more.
@@ -69,8 +68,8 @@ func (s *Summary) VerdictLine() string {
 	return line + ": " + cmp.Or(check.Verdict(s.Verdict).Label(), "no verdict")
 }
 
-func (s *Summary) attackTable() *table.Table {
-	t := table.New("fault", "targets", ">verified/\ninjected", ">duration", ">grants/s\nbefore", ">\nduring", ">\nafter", ">slowest\nrecovery")
+func (s *Summary) attackTable() *humanize.Table {
+	t := humanize.NewTable("fault", "targets", ">verified/\ninjected", ">duration", ">grants/s\nbefore", ">\nduring", ">\nafter", ">slowest\nrecovery")
 	for i := range s.Attacks {
 		a := &s.Attacks[i]
 		t.Add(a.Fault, a.Where, a.verified(), a.duration(), humanize.Digits(a.Before), a.rate(), humanize.Digits(a.After), a.slowestRecovery())
@@ -107,8 +106,8 @@ func (a *Attack) slowestRecovery() string {
 func (c Clock) isExact() bool { return max(-c.LowMS, c.HighMS) < 0.5 } // allows for measurement error
 
 // clockTable shows the measured offsets of clocks from real time.
-func clockTable(clocks []Clock) *table.Table {
-	t := table.New("skewed clock", ">samples", ">min offset", ">max offset", ">last offset")
+func clockTable(clocks []Clock) *humanize.Table {
+	t := humanize.NewTable("skewed clock", ">samples", ">min offset", ">max offset", ">last offset")
 	for i := range clocks {
 		c := &clocks[i]
 		t.Add(c.Of, humanize.Thousands(c.Measured), humanize.Signed(ofMillis(c.LowMS)), humanize.Signed(ofMillis(c.HighMS)), humanize.Signed(ofMillis(c.LastMS)))
@@ -116,8 +115,8 @@ func clockTable(clocks []Clock) *table.Table {
 	return t
 }
 
-func (s *Summary) phaseTable() *table.Table {
-	t := table.New("period", ">duration", ">grants", ">grants/s", ">acquire p50", ">acquire p99")
+func (s *Summary) phaseTable() *humanize.Table {
+	t := humanize.NewTable("period", ">duration", ">grants", ">grants/s", ">acquire p50", ">acquire p99")
 	add := func(name string, p *Phase) {
 		rate, middle, most := "-", "-", "-"
 		if p.Seconds > 0 {

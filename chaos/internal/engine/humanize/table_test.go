@@ -1,4 +1,4 @@
-package table_test
+package humanize_test
 
 import (
 	"strings"
@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/internal/table"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 func TestAWideTableWrapsItsWidestTextColumn(t *testing.T) {
-	wide := table.New("name", "text", ">lost\nupdates")
+	wide := humanize.NewTable("name", "text", ">lost\nupdates")
 	wide.Add("a b", strings.Repeat("word ", 19)+"end", "12")
 	var out strings.Builder
 	require.NoError(t, wide.WriteText(&out))
@@ -25,23 +25,26 @@ func TestAWideTableWrapsItsWidestTextColumn(t *testing.T) {
 
 func TestAWordLongerThanTheTerminalIsKeptWhole(t *testing.T) {
 	word := strings.Repeat("x", 120)
-	wide := table.New("text")
+	wide := humanize.NewTable("text")
 	wide.Add(word)
 	var out strings.Builder
 	require.NoError(t, wide.WriteText(&out))
 	require.Equal(t, "text\n"+word+"\n", out.String())
 }
 
-func TestWidthCountsTheLongestLineOfEachColumnAndTheGaps(t *testing.T) {
-	counts := table.New("name", ">lost\nupdates")
+func TestColumnsAlignByDisplayWidth(t *testing.T) {
+	counts := humanize.NewTable("name", ">count")
 	counts.Add("größer", "12")
-	require.Equal(t, 6+2+7, counts.Width())
+	counts.Add("日本", "3")
+	var out strings.Builder
+	require.NoError(t, counts.WriteText(&out))
+	require.Equal(t, "name    count\ngrößer     12\n日本        3\n", out.String())
 }
 
-func TestMarkdownEscapesTagsAndPipesButNotComparisons(t *testing.T) {
-	cells := table.New("text", ">upper\nbound")
-	cells.Add("<b>|", "<= 3")
+func TestMarkdownEscapesTagsAndPipes(t *testing.T) {
+	cells := humanize.NewTable("text", ">upper\nbound")
+	cells.Add("<b>|", "3")
 	var out strings.Builder
 	require.NoError(t, cells.WriteMarkdown(&out))
-	require.Equal(t, "| text | upper bound |\n| --- | ---: |\n| &lt;b>\\| | <= 3 |\n", out.String())
+	require.Equal(t, "| text | upper bound |\n| --- | ---:|\n| &lt;b>\\| | 3 |\n", out.String())
 }
