@@ -76,7 +76,7 @@ func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
 
 // Resolve checks a configuration without starting or contacting any node. It returns the scenario
 // with its defaults, and the plan that has the scenario's faults for the seed.
-func Resolve(config Config) (Scenario, *plan.Plan, error) {
+func Resolve(config Config) (Scenario, *Plan, error) {
 	if config.Backend == "urls" {
 		masters, _ := cluster.Masters(config.Servers) // checkBackend reports the error
 		config.Scenario.Nodes = cmp.Or(config.Scenario.Nodes, len(masters))
