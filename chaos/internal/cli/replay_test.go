@@ -138,15 +138,19 @@ func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
 	}
 }
 
-// Each file is named after its format. It has the header of a run, and enough events
+// Each file is named after a release. It has the header of a run of that release, and enough events
 // to cover every event kind and field of that run. Never regenerate the files.
 func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 	for _, test := range []struct {
 		file, output string
 		replays      bool
 	}{
-		{"testdata/format1-plan.jsonl", "plan tickets-sets-losses, seed 1", true},
-		{"testdata/format1-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
+		{"testdata/b99e3e6.jsonl", "plan tickets-sets, seed 1", true},
+		{"testdata/301a50e-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
+		{"testdata/ed338729.jsonl", "plan early-attempts, seed 4", true},
+		{"testdata/ed338729-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
+		{"testdata/f5a19a61.jsonl", "plan tickets-sets-losses, seed 1", true},
+		{"testdata/f63b5ae7.jsonl", "plan tickets-sets-losses, seed 1", true},
 	} {
 		released, err := os.ReadFile(test.file)
 		require.NoError(t, err)
@@ -168,7 +172,7 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 }
 
 func TestTheInterruptMarksOfAReleaseAreRecognized(t *testing.T) {
-	released, err := os.ReadFile("testdata/format1-plan.jsonl")
+	released, err := os.ReadFile("testdata/f5a19a61.jsonl")
 	require.NoError(t, err)
 	h, err := history.Decode(bytes.NewReader(released))
 	require.NoError(t, err)
