@@ -36,7 +36,8 @@ func TestMain(m *testing.M) {
 
 // leakedGoroutines waits for the library's goroutines to end, and returns all stacks if they do not.
 func leakedGoroutines() string {
-	library := regexp.MustCompile(`quorumlock/redlock(\.|/internal/)|redis/go-redis`)
+	// The goroutines of internal/testbed run the servers.
+	library := regexp.MustCompile(`quorumlock/redlock(\.|/internal/(jobs|lock|quote|redis|wait))|redis/go-redis`)
 	var stacks strings.Builder
 	if fixture.Poll(fixture.Timeout, func() bool {
 		stacks.Reset()
