@@ -23,10 +23,10 @@ chaos: ## inject faults into embedded nodes and check the locks, in about a minu
 fuzz: ## search for inputs that break something, ten seconds with each target
 	.ci/fuzz
 
-ci: ## everything, as before a merge (as root: installs what is missing)
+ci: ## run the checks that every change must pass (as root: installs what is missing)
 	.ci/run
 
-soak: ## run the mutants and the checks that need real time, on an idle machine
+soak: ## run the long checks, which a release requires, on an idle machine
 	.ci/soak
 
 dist: ## build the CLI's binaries, Debian packages and image, without publishing them

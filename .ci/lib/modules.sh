@@ -7,6 +7,10 @@ module=github.com/quorumlock/redlock
 # shellcheck disable=SC2034 # used by the scripts that source this file
 released=(redlockprom redlockotel redlockgocron internal/testbed chaos bench examples)
 
+# .ci/soak writes the commit that has passed all its steps to this file, and .ci/release requires it.
+# shellcheck disable=SC2034 # used by the scripts that source this file
+soak_record=chaos-report/soak/passed
+
 # use_private_cache switches to a separate module cache, so that unpublished versions never
 # enter the user's. Third-party modules stay in it between runs, which keeps builds cached.
 use_private_cache() {

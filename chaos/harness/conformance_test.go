@@ -89,15 +89,15 @@ func assertTestedAndPassed(t *testing.T, r *harness.Result) {
 	}
 }
 
-// skipUnderRace skips a long test that .ci/run runs without the race detector.
-func skipUnderRace(t *testing.T) {
-	if race.Enabled {
-		t.Skip("the race detector makes the simulated runs too slow")
+// skipLongSimulation skips a test that .ci/soak runs, without -short and the race detector.
+func skipLongSimulation(t *testing.T) {
+	if testing.Short() || race.Enabled {
+		t.Skip("a long simulation")
 	}
 }
 
 func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	for _, w := range wrongLocks {
 		t.Run(string(w.mistake), func(t *testing.T) {
 			lock := textbook{mistake: w.mistake, nodeTimeout: 50 * ms, simulated: true}
@@ -112,7 +112,7 @@ func TestEachWrongLockFailsItsRuleAndNoOther(t *testing.T) {
 // With a timeout that outlasts the fault, each client makes only one call during that fault. The
 // scenario must still catch an attempt on a free lock.
 func TestAMissingRollbackFailsEvenWithALongNodeTimeout(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	lock := textbook{mistake: noRollback, nodeTimeout: 500 * ms, simulated: true}
 	for seed := uint64(1); seed <= 4; seed++ {
 		r := simulate(t, harness.Config{Scenario: shipped(t, "lost-replies"), Driver: lock.driver, Seed: seed})
@@ -128,7 +128,7 @@ func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testi
 }
 
 func TestTheCorrectLockPassesEveryRule(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	lock := textbook{mistake: noMistake, nodeTimeout: 500 * ms, simulated: true}
 	var runs []rules.Run
 	for _, name := range scenarios.Conformance() {
@@ -145,7 +145,7 @@ func TestTheCorrectLockPassesEveryRule(t *testing.T) {
 }
 
 func TestUnusualCorrectLocksPass(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	for v, scenario := range correctVariants {
 		t.Run(string(v), func(t *testing.T) {
 			lock := textbook{variant: v, nodeTimeout: 50 * ms, simulated: true}
@@ -156,7 +156,7 @@ func TestUnusualCorrectLocksPass(t *testing.T) {
 }
 
 func TestARollbackThatNeededALostReplyIsNoFailure(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	lock := textbook{variant: uncachedDelete, nodeTimeout: 50 * ms, simulated: true}
 	r := simulate(t, harness.Config{Scenario: shipped(t, "lost-replies"), Driver: lock.driver, Seed: 1})
 	assert.Equal(t, harness.Inconclusive, r.Verdict)

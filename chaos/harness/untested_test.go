@@ -29,7 +29,7 @@ func judgeRule(t *testing.T, rule rules.Rule, d driver.Driver) rules.Row {
 
 // Without its habit, each of these locks is one of the wrongLocks.
 func TestARuleIsNotTestedIfAHabitOfTheLockHidesItsMistake(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	for _, test := range []struct {
 		habit   habit
 		mistake mistake
@@ -54,7 +54,7 @@ func TestARuleIsNotTestedIfAHabitOfTheLockHidesItsMistake(t *testing.T) {
 }
 
 func TestAMinorityIsNotTestedIfTheLockIgnoresSomeNodes(t *testing.T) {
-	skipUnderRace(t)
+	skipLongSimulation(t)
 	lock := textbook{habit: usesThreeNodes, nodeTimeout: 50 * ms, simulated: true}
 	row := judgeRule(t, rules.Minority, lock.driver)
 	assert.Equal(t, check.Skipped, row.Status)

@@ -12,8 +12,8 @@ import (
 )
 
 func TestEveryPlanOfTheMatrixHasItsExpectedResult(t *testing.T) {
-	if race.Enabled {
-		t.Skip("takes half a minute with the race detector, under which other tests run the same simulation")
+	if testing.Short() || race.Enabled {
+		t.Skip("a long simulation, which .ci/soak runs without -short and the race detector")
 	}
 	t.Parallel()
 	status, out := chaos(t, "-matrix", "-nodes", "3")

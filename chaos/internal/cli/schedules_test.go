@@ -137,7 +137,7 @@ func TestTransfersAndLockSetsPassRandomSchedules(t *testing.T) {
 func TestRandomLossesAreSafeWithTheLossGuard(t *testing.T) {
 	t.Parallel()
 	count := "20"
-	if race.Enabled {
+	if testing.Short() || race.Enabled {
 		count = "4"
 	}
 	for name, nodes := range map[string]string{"losses": "5", "tickets-sets-losses": "3", "both-guards": "3"} {

@@ -20,8 +20,8 @@ var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestGuardedPlansOv
 // often repairs or ends its lock before a rival wins, and a waiter holds back after an outage. The test
 // therefore also turns those reports off, and uses Try calls, which have no grace.
 func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
-	if race.Enabled {
-		t.Skip("a long simulation, which .ci/run runs without the race detector")
+	if testing.Short() || race.Enabled {
+		t.Skip("a long simulation, which .ci/soak runs without -short and the race detector")
 	}
 	for _, test := range []struct {
 		plan  string

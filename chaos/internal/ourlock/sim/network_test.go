@@ -45,8 +45,8 @@ func TestHealNetworkSuspendsMessageLoss(t *testing.T) {
 
 // The liveness check applies after healing. This test requires progress during message loss.
 func TestLocksAreGrantedOnALossyNetwork(t *testing.T) {
-	if race.Enabled {
-		t.Skip("a long simulation, which .ci/run runs without the race detector")
+	if testing.Short() || race.Enabled {
+		t.Skip("a long simulation, which .ci/soak runs without -short and the race detector")
 	}
 	for name, run := range map[string]func(*testing.T, *plan.Plan, uint64) *history.History{
 		"sim": sim.Run, "wire": sim.RunWire,
