@@ -107,7 +107,7 @@ func compileFiles(ctx context.Context, lib *library, files map[string]string) er
 }
 
 func goBuild(ctx context.Context, module string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build"}, args...)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-o", os.DevNull}, args...)...)
 	cmd.Dir = module
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
