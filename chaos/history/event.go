@@ -1,7 +1,7 @@
-// Package history records a chaos run as a list of events:
-// client calls and lock holds, the keys that nodes stored, and injected faults. All events are
-// stamped in "true time", the time since the start of the run on a reference clock that clock
-// faults do not affect. The history is the only input of checks and reports.
+// Package history records a chaos run as a list of events: client calls and lock holds, the keys
+// that nodes stored, and injected faults. All events are stamped in "true time", the time since the
+// start of the run on a reference clock that clock faults do not affect. The history is the only
+// input of checks and reports.
 package history
 
 import "time"

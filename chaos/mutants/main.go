@@ -1,6 +1,6 @@
-// Command mutants does mutation testing. It injects bugs
-// (mutants) into the library, one at a time, and checks that the test suite detects (kills) each of
-// them. A surviving mutant shows a gap in the suite.
+// Command mutants does mutation testing. It injects bugs (mutants) into the library, one at a time,
+// and checks that the test suite detects (kills) each of them. A surviving mutant shows a gap in
+// the suite.
 //
 //	go run ./chaos/mutants              run all mutants
 //	go run ./chaos/mutants -list        describe each mutant and the checks that may kill it

@@ -1,6 +1,5 @@
-// Package testbed decides whether a test is skipped or fails
-// when a program that it needs is missing. Its subpackages provide servers and networks with fault
-// injection.
+// Package testbed decides whether a test is skipped or fails when a program that it needs is
+// missing. Its subpackages provide servers and networks with fault injection.
 package testbed
 
 import (

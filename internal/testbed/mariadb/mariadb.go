@@ -1,5 +1,5 @@
-// Package mariadb runs a local MariaDB server in a temporary
-// folder. The server listens only on a Unix socket in that folder.
+// Package mariadb runs a local MariaDB server in a temporary folder. The server listens only on a
+// Unix socket in that folder.
 package mariadb
 
 import (

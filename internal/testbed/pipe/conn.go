@@ -1,6 +1,6 @@
-// Package pipe provides in-memory connections that behave like
-// TCP, for use in a testing/synctest bubble. Writes do not wait for the reader, either side can
-// half-close, a reset discards unread data, and peeking at the socket shows whether it is readable.
+// Package pipe provides in-memory connections that behave like TCP, for use in a testing/synctest
+// bubble. Writes do not wait for the reader, either side can half-close, a reset discards unread
+// data, and peeking at the socket shows whether it is readable.
 package pipe
 
 import (

@@ -1,5 +1,5 @@
-// Package port reserves TCP ports of 127.0.0.1 for servers that
-// stop and start listening, so that concurrent tests never take each other's addresses.
+// Package port reserves TCP ports of 127.0.0.1 for servers that stop and start listening, so that
+// concurrent tests never take each other's addresses.
 package port
 
 import (

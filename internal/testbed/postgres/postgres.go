@@ -1,5 +1,5 @@
-// Package postgres runs a local PostgreSQL server in a
-// temporary folder. The server listens only on a Unix socket in that folder.
+// Package postgres runs a local PostgreSQL server in a temporary folder. The server listens only on
+// a Unix socket in that folder.
 package postgres
 
 import (

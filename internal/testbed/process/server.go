@@ -1,6 +1,6 @@
-// Package process runs Redis and Valkey servers as local
-// processes, which can be killed, paused, resumed, and restarted with or without their data. It can
-// also inspect a server without a client library, to verify what a client did.
+// Package process runs Redis and Valkey servers as local processes, which can be killed, paused,
+// resumed, and restarted with or without their data. It can also inspect a server without a client
+// library, to verify what a client did.
 //
 // The servers exit with the program that started them, even after a crash.
 package process

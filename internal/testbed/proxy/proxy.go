@@ -1,6 +1,5 @@
-// Package proxy injects faults between a client and a Redis
-// server. It parses requests and replies, so it can target single commands, for example by dropping
-// only the reply to a SET.
+// Package proxy injects faults between a client and a Redis server. It parses requests and replies,
+// so it can target single commands, for example by dropping only the reply to a SET.
 //
 //	p, err := proxy.Start(server.Addr(), 1)
 //	...

@@ -1,5 +1,5 @@
-// Package reexec starts the current executable as a child
-// process that runs a registered function, called a role, instead of main.
+// Package reexec starts the current executable as a child process that runs a registered function,
+// called a role, instead of main.
 package reexec
 
 import (

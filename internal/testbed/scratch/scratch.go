@@ -1,5 +1,5 @@
-// Package scratch creates temporary folders that do not
-// accumulate. If a process is killed, the next process that creates a folder removes the leftovers.
+// Package scratch creates temporary folders that do not accumulate. If a process is killed, the
+// next process that creates a folder removes the leftovers.
 package scratch
 
 import (

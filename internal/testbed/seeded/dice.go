@@ -1,5 +1,4 @@
-// Package seeded draws random numbers independently of the
-// order in which they are drawn.
+// Package seeded draws random numbers independently of the order in which they are drawn.
 package seeded
 
 import (

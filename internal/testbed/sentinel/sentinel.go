@@ -1,5 +1,4 @@
-// Package sentinel runs Sentinel groups of real Redis processes
-// for tests.
+// Package sentinel runs Sentinel groups of real Redis processes for tests.
 //
 // A group fails over only when the test asks, so a busy machine cannot cause a failover.
 package sentinel

@@ -1,6 +1,5 @@
-// Package skew changes the wall clock of a running server
-// process: it can step the clock, change its rate, or make it jump back and forth. A Redis server's
-// keys expire by that clock.
+// Package skew changes the wall clock of a running server process: it can step the clock, change
+// its rate, or make it jump back and forth. A Redis server's keys expire by that clock.
 //
 //	c, err := skew.New(dir)
 //	server, err := process.Start(ctx, process.Config{Env: c.Env()})

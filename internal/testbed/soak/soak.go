@@ -1,6 +1,5 @@
-// Package soak supports tests whose result depends on real
-// time. They run only under .ci/soak, which selects them by name: every such test starts with
-// TestSoak.
+// Package soak supports tests whose result depends on real time. They run only under .ci/soak,
+// which selects them by name: every such test starts with TestSoak.
 //
 //	func TestSoakReleaseIsPrompt(t *testing.T) {
 //		soak.Only(t)

@@ -1,6 +1,5 @@
-// Package check finds violations in the history of a chaos run.
-// Every check is a pure function of the history, so a saved history can be checked again at any
-// time.
+// Package check finds violations in the history of a chaos run. Every check is a pure function of
+// the history, so a saved history can be checked again at any time.
 //
 // [Judge] runs the checks and returns a verdict. Whether a finding is a violation depends on
 // whether the plan keeps the assumptions A0 to A5 in docs/guarantees.md. That follows from the

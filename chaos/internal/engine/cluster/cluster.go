@@ -1,6 +1,5 @@
-// Package cluster provides the backends on which plans run: the
-// nodes, the network between nodes and clients, and the clients' clocks. Each backend injects the
-// faults that it supports.
+// Package cluster provides the backends on which plans run: the nodes, the network between nodes
+// and clients, and the clients' clocks. Each backend injects the faults that it supports.
 package cluster
 
 import (

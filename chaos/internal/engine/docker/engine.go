@@ -1,6 +1,5 @@
-// Package docker runs Redis and Valkey servers in containers,
-// each with its own address. A container can be killed, paused, disconnected, and restarted with or
-// without its data.
+// Package docker runs Redis and Valkey servers in containers, each with its own address. A
+// container can be killed, paused, disconnected, and restarted with or without its data.
 //
 //	e, err := docker.Open()
 //	defer e.Close()

@@ -15,8 +15,8 @@ const (
 )
 
 // Need returns the image for tests: the value of the environment variable REDLOCK_IMAGE, or by
-// default the image that chaos/internal/engine/docker/image builds. If Docker or the image is missing, Need
-// skips the test, or fails it if REDLOCK_REQUIRE contains "docker".
+// default the image that the script "image" in this folder builds. If Docker or the image is
+// missing, Need skips the test, or fails it if REDLOCK_REQUIRE contains "docker".
 func Need(tb testing.TB) (image string) {
 	tb.Helper()
 	if image = os.Getenv(imageEnv); image == "" {

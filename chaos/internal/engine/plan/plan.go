@@ -1,6 +1,6 @@
-// Package plan describes chaos runs as data: the clients and
-// the locks that they contend for, the network between clients and nodes, and a schedule of faults.
-// Each plan declares a class, which determines the result that its run must have.
+// Package plan describes chaos runs as data: the clients and the locks that they contend for, the
+// network between clients and nodes, and a schedule of faults. Each plan declares a class, which
+// determines the result that its run must have.
 package plan
 
 import (
@@ -133,7 +133,7 @@ type Span struct {
 	Max time.Duration `json:"max"`
 }
 
-// Ends returns Min and Max, as arguments for [chance.Dice.In].
+// Ends returns Min and Max, as arguments for [seeded.Dice.In].
 func (s Span) Ends() (least, most time.Duration) { return s.Min, s.Max }
 
 // Network describes the random delays and faults of all messages between clients and nodes. It

@@ -1,6 +1,5 @@
-// Package report presents the results of a run as terminal
-// tables, a folder of files and live progress output. It does not decide what is a violation;
-// package check does.
+// Package report presents the results of a run as terminal tables, a folder of files and live
+// progress output. It does not decide what is a violation; package check does.
 package report
 
 import (

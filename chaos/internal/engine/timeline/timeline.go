@@ -1,5 +1,5 @@
-// Package timeline draws a chaos run as an SVG picture: when
-// each client held the lock, which keys each node stored, and when faults were injected.
+// Package timeline draws a chaos run as an SVG picture: when each client held the lock, which keys
+// each node stored, and when faults were injected.
 package timeline
 
 import (

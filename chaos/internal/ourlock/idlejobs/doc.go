@@ -1,5 +1,5 @@
-// Package idlejobs tests infrequent jobs, whose first command
-// meets connections that have been idle for a long time:
+// Package idlejobs tests infrequent jobs, whose first command meets connections that have been idle
+// for a long time:
 //
 //	go run ./chaos -plan quiet
 //

@@ -1,8 +1,7 @@
-// Package sim runs plans in simulated time, with the real
-// client, in-memory nodes, and a network and clocks driven by a seed. The same plan and seed
-// usually produce an identical history. Goroutine scheduling can change the history, for example
-// with lock sets, under the race detector, after a preemption on a busy machine, and in a few plans
-// such as "in-turns".
+// Package sim runs plans in simulated time, with the real client, in-memory nodes, and a network
+// and clocks driven by a seed. The same plan and seed usually produce an identical history.
+// Goroutine scheduling can change the history, for example with lock sets, under the race detector,
+// after a preemption on a busy machine, and in a few plans such as "in-turns".
 package sim
 
 import (

@@ -36,7 +36,7 @@ func (t *recoveryTracker) begin(names []string) {
 	}
 }
 
-// Follow implements [work.Progress].
+// Follow implements [worker.Progress].
 func (t *recoveryTracker) Follow(e *history.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,7 +45,7 @@ func (t *recoveryTracker) Follow(e *history.Event) {
 	t.mix.Follow(e)
 }
 
-// Granted implements [work.Progress].
+// Granted implements [worker.Progress].
 func (t *recoveryTracker) Granted(name string, attempts int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package traffic runs a plan on a cluster. It starts clients
-// that contend for locks, injects the plan's faults on schedule, and finally inspects the nodes for
-// leaked keys. The result is the history of the run.
+// Package traffic runs a plan on a cluster. It starts clients that contend for locks, injects the
+// plan's faults on schedule, and finally inspects the nodes for leaked keys. The result is the
+// history of the run.
 package traffic
 
 import (

@@ -1,5 +1,4 @@
-// Package reporttest provides scripted and random runs for the
-// tests of reports and timelines.
+// Package reporttest provides scripted and random runs for the tests of reports and timelines.
 package reporttest
 
 import (

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A childLog implements [work.Journal] and [work.Store] in a client process, by forwarding events
+// A childLog implements [worker.Journal] and [worker.Store] in a client process, by forwarding events
 // and store accesses to the parent process.
 type childLog struct {
 	now      func() time.Duration
@@ -32,10 +32,10 @@ func (l *childLog) send(m message) {
 	}
 }
 
-// Now implements [work.Journal].
+// Now implements [worker.Journal].
 func (l *childLog) Now() time.Duration { return l.now() }
 
-// Add implements [work.Journal]. It reads the time while it holds the lock, so that the
+// Add implements [worker.Journal]. It reads the time while it holds the lock, so that the
 // events of a process are written in the order of their times.
 func (l *childLog) Add(e history.Event) {
 	if l.record(&e) != nil {
@@ -50,7 +50,7 @@ func (l *childLog) record(e *history.Event) error {
 	return l.writeLocked(message{Attempts: l.attempts.Load(), Event: e})
 }
 
-// NextCall implements [work.Journal]. Each of n clients uses every n-th number, so call numbers are
+// NextCall implements [worker.Journal]. Each of n clients uses every n-th number, so call numbers are
 // unique without coordination.
 func (l *childLog) NextCall() int {
 	l.stateMu.Lock()
@@ -59,7 +59,7 @@ func (l *childLog) NextCall() int {
 	return l.calls
 }
 
-// Access implements [work.Store]. It returns when the store has answered.
+// Access implements [worker.Store]. It returns when the store has answered.
 func (l *childLog) Access(e history.Event) history.Event {
 	answer := make(chan history.Event, 1)
 	l.stateMu.Lock()

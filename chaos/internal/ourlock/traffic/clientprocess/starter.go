@@ -1,5 +1,5 @@
-// Package clientprocess runs each client of a plan in a separate
-// process, so that faults can kill and pause clients with real signals.
+// Package clientprocess runs each client of a plan in a separate process, so that faults can kill
+// and pause clients with real signals.
 package clientprocess
 
 import (

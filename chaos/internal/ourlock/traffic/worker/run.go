@@ -1,6 +1,5 @@
-// Package worker implements the client workload of a plan.
-// Workers acquire locks, update a store under them and release them, and record every step in the
-// history.
+// Package worker implements the client workload of a plan. Workers acquire locks, update a store
+// under them and release them, and record every step in the history.
 package worker
 
 import (
