@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 // A oneNodeFault begins when the command first is sent, and returns the fate of all further packets.
@@ -49,7 +51,8 @@ func forEachCommand(t *testing.T, fault oneNodeFault, test func(t *testing.T, n 
 
 // forEachMatch is like forEachCommand, with a number of nodes and for the commands that match.
 func forEachMatch(t *testing.T, nodes int, matches func(packet) bool, fault oneNodeFault, test func(t *testing.T, n *network)) {
-	for target, reached := int64(1), true; reached; target++ {
+	step := int64(sampling.Size(1, 3))
+	for target, reached := int64(1), true; reached; target += step {
 		t.Run(fmt.Sprint("command ", target), func(t *testing.T) {
 			reached = false
 			withNetwork(t, nodes, time.Millisecond, func(t *testing.T, n *network) {

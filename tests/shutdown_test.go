@@ -16,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -154,7 +155,7 @@ func TestShutdownWaitsForAnOutageOnceHoweverManyLocksItReleases(t *testing.T) {
 					})
 					return took
 				}
-				few, many := timeShutdown(10), timeShutdown(4000)
+				few, many := timeShutdown(10), timeShutdown(sampling.Size(4000, 400))
 				assert.Less(t, many, few+2*time.Second)
 			})
 		}

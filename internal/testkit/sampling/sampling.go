@@ -14,6 +14,7 @@ package sampling
 import (
 	"flag"
 	"os"
+	"testing"
 
 	"github.com/quorumlock/redlock/internal/testkit/race"
 )
@@ -32,4 +33,13 @@ func Stride() int {
 		return 5
 	}
 	return 1
+}
+
+// Size returns full, or short if the tests run with -short, as the race tests of .ci/run do. Use it
+// for a load that is cheap without the race detector but slow with it.
+func Size(full, short int) int {
+	if testing.Short() {
+		return short
+	}
+	return full
 }

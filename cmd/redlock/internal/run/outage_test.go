@@ -19,6 +19,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 const (
@@ -61,7 +62,7 @@ func withHost(t *testing.T, test func(h *host)) {
 func forEachOutage(t *testing.T, test func(h *host, line string, f fault, failing []*embedded.Node)) {
 	for _, line := range waitingCommands {
 		for name, f := range unreachable {
-			for healthy := range 3 {
+			for healthy := range sampling.Size(3, 1) {
 				t.Run(fmt.Sprintf("%s, %s except node %d", line, name, healthy), func(t *testing.T) {
 					withHost(t, func(h *host) { test(h, line, f, slices.Delete(slices.Clone(h.nodes), healthy, healthy+1)) })
 				})
