@@ -53,13 +53,15 @@ func TestLinksAndPageReferencesResolve(t *testing.T) {
 	}
 }
 
-func TestTheLayoutTableListsExistingDirectories(t *testing.T) {
+func TestTheLayoutTablesListExistingDirectories(t *testing.T) {
 	r := trackedFiles(t)
-	page, _ := r.find("CONTRIBUTING.md")
-	directories := page.listedDirectories()
-	require.Greater(t, len(directories), 5)
-	for _, name := range directories {
-		assert.True(t, r.hasDirectory(name), "CONTRIBUTING.md lists %s/, which does not exist", name)
+	for path, least := range map[string]int{"README.md": 6, "CONTRIBUTING.md": 4} {
+		page, _ := r.find(path)
+		directories := page.listedDirectories()
+		require.GreaterOrEqual(t, len(directories), least, path)
+		for _, name := range directories {
+			assert.True(t, r.hasDirectory(name), "%s lists %s/, which does not exist", path, name)
+		}
 	}
 }
 

@@ -60,7 +60,6 @@
 //	hooks.go              shows commands to go-redis hooks
 //	fingerprint.go        identifies a set of nodes
 //	plainclient.go        a go-redis client for other commands, such as SCAN
-//	redisnodetest/        creates nodes outside a client, for tests
 //
 // # Replacing connections
 //
