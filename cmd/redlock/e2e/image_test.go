@@ -28,6 +28,9 @@ func TestTheImageCommandRunsItsJob(t *testing.T) {
 // The test copies files into an empty root directory, following the Dockerfile. A test CA replaces
 // the image's public CAs.
 func TestTheImageTrustsPublicCAsAndKnowsTimeZones(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the command again without cgo; .ci/soak runs it")
+	}
 	testbed.Need(t, "process", exec.Command("chroot", "/", "true").Run())
 	authority, err := process.NewAuthority(t.TempDir())
 	require.NoError(t, err)
