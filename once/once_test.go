@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -138,6 +139,7 @@ func TestCatchUpContinuesAfterAPeriodThatFails(t *testing.T) {
 }
 
 func TestAnExpiredRecordIsNotMistakenForAMissedPeriod(t *testing.T) {
+	sampling.SkipIfShort(t)
 	simulate(t, func(c *cluster) {
 		job, _ := c.host(nil, &once.Options{CatchUp: day, TTL: 30 * day})
 		require.NoError(c, job.DoFor(c.Context(), "today", c.succeed))

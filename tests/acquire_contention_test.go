@@ -23,7 +23,7 @@ import (
 // Clients that start at the same instant can split the nodes. They must not all give up: one client
 // gets the lock, and the errors of the others name that client.
 func TestExactlyOneOfSimultaneousContendersGetsTheLock(t *testing.T) {
-	rounds := 1000 / sampling.Stride()
+	rounds := sampling.Size(1000, 250) / sampling.Stride()
 	for _, contenders := range []int{2, 3, 5, 10} {
 		for _, down := range []int{0, 1} {
 			t.Run(fmt.Sprintf("%d contenders, %d of 5 nodes", contenders, 5-down), func(t *testing.T) {

@@ -17,7 +17,8 @@ import (
 // These tests cover the calls that follow a caller that has given up during a delay by the loss guard.
 
 func TestAClientWithABrokenLinkDoesNotStarveAHealthyClient(t *testing.T) {
-	for unreachable := range sampling.Size(3, 1) {
+	sampling.SkipIfShort(t)
+	for unreachable := range 3 {
 		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 			opts := &redlock.Options{LossGuard: 10 * time.Second}
 			broken := newNetwork(t, servers, ms, 0.2)

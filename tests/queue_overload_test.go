@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 func TestAfterACallerGivesUpTheClientPrefersCallersWithTimeLeft(t *testing.T) {
@@ -103,6 +104,7 @@ func TestOneCancelledRequestDoesNotStarveLaterRequests(t *testing.T) {
 }
 
 func TestOverloadDoesNotWasteTheTurnsOfAService(t *testing.T) {
+	sampling.SkipIfShort(t)
 	for _, kind := range limitKinds {
 		t.Run(string(kind), func(t *testing.T) {
 			// servedAt counts from when the oldest requests are expiring, until new requests stop.

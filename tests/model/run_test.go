@@ -69,7 +69,7 @@ func TestModelWithEmptyRestarts(t *testing.T) {
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {
 	features := map[string]int{}
 	completed := 0
-	seeds := cmp.Or(*modelSeeds, uint64(modelDefaultSeeds/sampling.Stride()))
+	seeds := cmp.Or(*modelSeeds, uint64(sampling.Size(modelDefaultSeeds, modelDefaultSeeds/3)/sampling.Stride()))
 	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

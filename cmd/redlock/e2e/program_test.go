@@ -15,7 +15,7 @@ import (
 func build(tb testing.TB, flags ...string) string {
 	tb.Helper()
 	program := filepath.Join(tb.TempDir(), "redlock")
-	out, err := exec.Command("go", slices.Concat([]string{"build", "-o", program}, flags, []string{".."})...).CombinedOutput()
+	out, err := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-w", "-o", program}, flags, []string{".."})...).CombinedOutput()
 	require.NoError(tb, err, string(out))
 	return program
 }

@@ -43,3 +43,11 @@ func Size(full, short int) int {
 	}
 	return full
 }
+
+// SkipIfShort skips a long simulation whose load cannot be reduced, if the tests run with -short.
+func SkipIfShort(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("a long simulation; run it without -short")
+	}
+}

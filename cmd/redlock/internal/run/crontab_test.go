@@ -27,6 +27,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/status"
 	"github.com/quorumlock/redlock/internal/testkit/recipe"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -61,6 +62,8 @@ const cronHosts = 2
 
 // simulateCrontab runs test in fake time. No entry runs before runCron is called.
 func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *installation)) {
+	sampling.SkipIfShort(t)
+
 	// t.TempDir contains the test's name, which can exceed the length limit of a socket's path.
 	directory, err := os.MkdirTemp("", "redlock")
 	require.NoError(t, err)

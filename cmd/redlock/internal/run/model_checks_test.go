@@ -35,7 +35,7 @@ var (
 func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Setenv(tokenVariable, "")
 	seen := map[once.State]int{}
-	seeds := cmp.Or(*modelSeeds, uint64(150/sampling.Stride()))
+	seeds := cmp.Or(*modelSeeds, uint64(sampling.Size(150, 50)/sampling.Stride()))
 	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		// The subtest's name identifies the seed after a deadlock, a timeout or a failed assertion.
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
