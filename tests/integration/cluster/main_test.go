@@ -36,8 +36,8 @@ func TestMain(m *testing.M) {
 
 // leakedGoroutines waits for the library's goroutines to end, and returns all stacks if they do not.
 func leakedGoroutines() string {
-	// The goroutines of internal/testbed run the servers.
-	library := regexp.MustCompile(`quorumlock/redlock(\.|/internal/(jobs|lock|quote|redis|wait))|redis/go-redis`)
+	// This leaves out only internal/testbed, whose goroutines wait for the servers.
+	library := regexp.MustCompile(`quorumlock/redlock(\.|/internal/(jobs|lock|quote|redis|testkit|tools|wait))|redis/go-redis`)
 	var stacks strings.Builder
 	if fixture.Poll(fixture.Timeout, func() bool {
 		stacks.Reset()
