@@ -131,7 +131,8 @@ const (
 
 // Events of fault injection and of the run's phases.
 const (
-	// Fault: the fault named Fault began on Node, on Client, or on the connection between them.
+	// Fault: the fault named Fault began on Node, on Client, or on the connection between them. It
+	// has a Size, except in the histories of earlier releases.
 	Fault Kind = "fault"
 	// Heal: the fault that a Fault event began has ended.
 	Heal Kind = "heal"
@@ -195,6 +196,7 @@ type Event struct {
 	Looked  time.Duration `json:"looked,omitempty"` // for Read and Write: when the client last found its lock valid
 
 	Fault  string        `json:"fault,omitempty"` // a fault name from package plan
+	Size   *FaultSize    `json:"size,omitempty"`
 	Offset time.Duration `json:"offset,omitempty"`
 	Count  int           `json:"count,omitempty"`
 	Text   string        `json:"text,omitempty"` // human-readable detail

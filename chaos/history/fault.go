@@ -5,13 +5,23 @@ import (
 	"time"
 )
 
+// A FaultSize holds the parameters with which a fault was injected.
+type FaultSize struct {
+	Targets int           `json:"targets"`          // how many nodes it hit at once, or clients for a fault of clients
+	Holder  bool          `json:"holder,omitempty"` // it waited for a held lock
+	By      time.Duration `json:"by,omitempty"`     // the clock step, delay, idle time or age of the snapshot
+	Rate    float64       `json:"rate,omitempty"`   // the clock's rate relative to true time
+	Reply   string        `json:"reply,omitempty"`  // the error that the node replied with
+}
+
 // An Episode is one fault on one target, from its Fault event to its Heal event, to
 // Healed or to the end of the history.
 type Episode struct {
 	Span
 	Fault  string
-	Node   int // 0 if the fault targets no node
-	Client int // 0 if it targets no client; if Node is set too, it targets their connection
+	Node   int       // 0 if the fault targets no node
+	Client int       // 0 if it targets no client; if Node is set too, it targets their connection
+	Size   FaultSize // zero in the histories of earlier releases
 	Seen   bool
 	Looks  []string // human-readable evidence that the fault took effect
 }
@@ -42,6 +52,9 @@ func (v *Intervals) beginFault(e *Event) {
 	v.faults.latest[t] = i
 	v.faults.latest[target{t.fault, t.node, anyClient}] = i
 	v.Faults = append(v.Faults, Episode{Span: Span{From: e.At}, Fault: e.Fault, Node: e.Node, Client: e.Client})
+	if e.Size != nil {
+		v.Faults[i].Size = *e.Size
+	}
 }
 
 func (v *Intervals) endFault(e *Event) {

@@ -78,7 +78,7 @@ type Header struct {
 	MaxTTL   time.Duration   `json:"max_ttl"`             // longest TTL in use
 	Bound    time.Duration   `json:"bound"`               // time limit, beyond the TTL, for a grant after the faults end
 	Clean    time.Duration   `json:"clean"`               // time limit, after Calm, for deleting the keys of failed attempts from reachable nodes
-	Timeout  time.Duration   `json:"node_timeout"`        // the clients' NodeTimeout
+	Timeout  time.Duration   `json:"node_timeout"`        // the clients' NodeTimeout; 0 if the lock chooses its own
 	Exact    bool            `json:"exact,omitempty"`     // the run used simulated time, so it has no scheduling noise
 	Watched  bool            `json:"watched,omitempty"`   // Kept and Deleted events are recorded
 	Reliable bool            `json:"reliable,omitempty"`  // only a Fault loses, duplicates or delays messages
@@ -134,6 +134,14 @@ type Header struct {
 
 	// UnusedNodes lists the nodes to which the lock under test never connected.
 	UnusedNodes []int `json:"unused_nodes,omitempty"`
+
+	// The remaining fields only say what was tested. They are zero in the histories of earlier releases.
+	MinTTL    time.Duration `json:"min_ttl,omitempty"`    // shortest TTL in use
+	LossGuard time.Duration `json:"loss_guard,omitempty"` // the clients' option
+	Fencing   bool          `json:"fencing,omitempty"`    // the clients' option
+	Servers   []string      `json:"servers,omitempty"`    // each node's kind and version, such as "Redis 7.0.15"
+	Version   string        `json:"version,omitempty"`    // the version of this project
+	Date      time.Time     `json:"date,omitzero"`        // when the run ended
 }
 
 // Format is the version of the encoding that [History.Encode] writes.
@@ -183,11 +191,14 @@ func Decode(r io.Reader) (*History, error) {
 	}
 }
 
-// Hash returns a digest of everything that Encode writes: equal hashes mean equal runs. The digest
-// includes the plan's description, so compare only hashes from the same version.
+// Hash returns a digest of everything that Encode writes, except Version and Date: equal hashes mean
+// equal runs. The digest includes the plan's description, so compare only hashes from the same version.
 func (h *History) Hash() string {
+	undated := *h
+	undated.Version, undated.Date = "", time.Time{}
+
 	sum := sha256.New()
-	if err := h.Encode(sum); err != nil {
+	if err := undated.Encode(sum); err != nil {
 		panic(err) // writing to a hash cannot fail, and all fields can be encoded
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:8])

@@ -80,12 +80,8 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 		selected.Nodes, selected.Clients = r.IfHeld(ctx, s)
 		s = &selected
 	}
-	targets := s.Nodes
-	if ofClients(s) {
-		targets = s.Clients
-	}
 	var episodes sync.WaitGroup
-	for _, target := range targets {
+	for _, target := range s.Targets() {
 		// A simulated run is repeatable only if no two faults start in the same nanosecond.
 		offset := time.Duration(i*100 + target)
 		episodes.Add(1)
@@ -116,7 +112,7 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 	if Sleep(ctx, at-r.Log.Now()) != nil {
 		return nil // Run reports the cause
 	}
-	e := history.Event{Kind: history.Fault, Fault: s.Fault, Node: target}
+	e := history.Event{Kind: history.Fault, Fault: s.Fault, Node: target, Size: new(s.Size())}
 	switch fault, _ := plan.Find(s.Fault); {
 	case ofClients(s):
 		e.Node, e.Client = 0, target
@@ -130,7 +126,7 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 	}
 	_ = Sleep(ctx, s.For) // end the fault even if the run is cancelled
 	end()
-	e.Kind = history.Heal
+	e.Kind, e.Size = history.Heal, nil
 	r.Log.Add(e)
 	return nil
 }

@@ -166,6 +166,19 @@ type Step struct {
 	IfHeld bool `json:"if_held,omitempty"`
 }
 
+// Targets returns the step's clients if its fault acts on clients, and otherwise its nodes.
+func (s *Step) Targets() []int {
+	if fault, _ := Find(s.Fault); fault.On.OfClients() {
+		return s.Clients
+	}
+	return s.Nodes
+}
+
+// Size returns the step's parameters, as a history records them.
+func (s *Step) Size() history.FaultSize {
+	return history.FaultSize{Targets: len(s.Targets()), Holder: s.IfHeld, By: s.By, Rate: s.Rate, Reply: s.Reply}
+}
+
 // IsReliable reports whether the network by itself loses, duplicates or delays no message.
 func (n *Network) IsReliable() bool {
 	return n.DropRequest == 0 && n.DropReply == 0 && n.Duplicate == 0 && n.Delayed == 0
@@ -245,6 +258,9 @@ func (p *Plan) onFastestClient(d time.Duration) time.Duration {
 
 // MaxTTL returns the longest TTL in use.
 func (p *Plan) MaxTTL() time.Duration { return slices.Max(p.TTLs) }
+
+// MinTTL returns the shortest TTL in use.
+func (p *Plan) MinTTL() time.Duration { return slices.Min(p.TTLs) }
 
 // ClientDrift returns the clients' drift allowance.
 func (p *Plan) ClientDrift() redlock.Drift {
