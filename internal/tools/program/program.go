@@ -11,12 +11,17 @@ import (
 // Command returns what a user types to start this program again. Under go run or go test, that is
 // "go run " followed by goRunPath. Otherwise it is the name or path that started the program.
 func Command(goRunPath string) string {
-	// go run and go test start executables in the go command's work directory or its build cache.
-	temporary := regexp.MustCompile(`/(go-build\d+/b\d+(/exe)?|[0-9a-f]{64}-d)/[^/]+$`)
-	if temporary.MatchString(filepath.ToSlash(os.Args[0])) {
+	if isTemporary() {
 		return "go run " + goRunPath
 	}
 	return os.Args[0]
+}
+
+// isTemporary reports whether go run or go test started this program. They start executables in the go
+// command's work directory or its build cache.
+func isTemporary() bool {
+	temporary := regexp.MustCompile(`/(go-build\d+/b\d+(/exe)?|[0-9a-f]{64}-d)/[^/]+$`)
+	return temporary.MatchString(filepath.ToSlash(os.Args[0]))
 }
 
 // Version returns the version of the main module, or of the commit that the program was built
