@@ -61,8 +61,8 @@ func announce(f *flags) error {
 
 // announceProgram says that the harness cannot restrict the user's program to the given keys.
 func announceProgram(f *flags, keys string) {
-	f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
-		"gets the servers' credentials, and everything that it sends is forwarded. It should keep to %s.", cluster.KeyPrefix, keys)
+	f.say("\nThe harness tests each server with one lock under %s that expires within 10 s, and reads its version with "+
+		"INFO SERVER. Your command then gets the servers' credentials, and everything that it sends is forwarded. It should keep to %s.", cluster.KeyPrefix, keys)
 }
 
 // announceServers lists the servers and describes the faults. Its text is true for any lock.
@@ -94,7 +94,7 @@ the TTLs.
             a sorted set for each lock with waiters, which expires within 60 s
   channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
   commands  HELLO, AUTH, SELECT, PING, SET, GET, PTTL, SUBSCRIBE, SCRIPT LOAD, EVALSHA, EVAL,
-            and INFO SERVER with a restart guard
+            and INFO SERVER
   scripts   call GET, SET, DEL, PTTL, PEXPIRE, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
             PUBSUB NUMSUB, and stay in the script cache
 The Redis user needs only these permissions:

@@ -39,6 +39,7 @@ func testServerFaults(t *testing.T, start func(Setup) (Cluster, error), extra ..
 	c, err := start(Setup{Plan: &plan.Plan{Nodes: 1, Clients: 1, Names: 1}, Log: log})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	require.Regexp(t, `^(Redis|Valkey) \d`, Servers(c, 1)[0])
 	acquire := func() error {
 		nodes, clock := c.Client(1)
 		client, err := redlock.NewFrom(nodes, &redlock.Options{Clock: clock, NodeTimeout: time.Minute, ConnectTimeout: time.Minute})

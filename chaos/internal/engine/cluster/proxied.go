@@ -17,6 +17,7 @@ import (
 // A server is a Redis-protocol node into which faults can be injected.
 type server interface {
 	dial(ctx context.Context) (net.Conn, error)
+	version() string // the server's kind and version
 
 	// can returns an error if the server does not support the fault.
 	can(fault string) error
@@ -49,6 +50,7 @@ type proxied struct {
 	clocks  *ClientClocks
 	busy    []chan struct{} // one semaphore per node, held during a server fault
 
+	versions     []string // of the servers, read before any fault
 	removeFaults []func() // see addNetworkFaults
 }
 
@@ -60,7 +62,8 @@ func newProxied(s Setup, servers []server) (_ Cluster, err error) {
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	for range servers {
+	for _, server := range servers {
+		c.versions = append(c.versions, server.version())
 		c.busy = append(c.busy, make(chan struct{}, 1))
 	}
 	for i := range s.Plan.Clients {
