@@ -101,19 +101,31 @@ func levels(bars []bar) (level []int, height int) {
 	return level, max(1, len(ends))
 }
 
-// waits draws a client's acquire calls as thin bars. A call that failed ends with a vertical
-// stroke.
+// waits draws a client's acquire calls as thin grey lines, so that only holds have the client's colour. A
+// call that failed ends with a vertical stroke.
 func (p *painter) waits(c *track, y float64) {
 	for _, b := range p.within(c.waits) {
 		left, right := p.clip(b.Span)
 		p.used["wait"] = true
-		colour := p.colourOf(c.number)
-		p.lanes.box("wait", left, y+6, max(1, right-left), 6, faded(colour, 0.35), dark(colour), b.title)
+		p.lanes.waitLine("wait", left, y, max(1, right-left), b.title)
 		if b.ended != granted && p.isIn(b.To) {
 			p.used["refused"] = true
-			p.lanes.line("refused", dark(colour), 1.5, point{right, y + 2}, point{right, y + 16})
+			p.lanes.refusal("refused", right, y)
 		}
 	}
+}
+
+// waitLine draws an acquire call in the row that starts at y. An invisible border makes the tooltip easier
+// to reach.
+func (c *canvas) waitLine(class string, x, y, width float64, title string) {
+	c.titled(title, func() {
+		c.out.Rect(x, y+8.25, width, 1.5, append(style(class, waiting, none, 0), `stroke="transparent" stroke-width="6"`)...)
+	})
+}
+
+// refusal draws the end of an acquire call that failed.
+func (c *canvas) refusal(class string, x, y float64) {
+	c.line(class, waiting, 1, point{x, y + 5}, point{x, y + 13})
 }
 
 // belief draws one period in which a client held the lock.

@@ -10,12 +10,10 @@ type sign struct {
 }
 
 var signs = []sign{
-	{"wait", "acquire call in progress", func(p *painter, x, y float64) {
-		p.front.box("sign", x, y+6, 26, 6, faded(owners[0], 0.35), dark(owners[0]), "")
-	}},
+	{"wait", "client waits for the lock", func(p *painter, x, y float64) { p.front.waitLine("sign", x, y, 26, "") }},
 	{"refused", "acquire call failed", func(p *painter, x, y float64) {
-		p.front.box("sign", x, y+6, 20, 6, faded(owners[0], 0.35), dark(owners[0]), "")
-		p.front.line("sign", dark(owners[0]), 1.5, point{x + 20, y + 2}, point{x + 20, y + 16})
+		p.front.waitLine("sign", x, y, 20, "")
+		p.front.refusal("sign", x+20, y)
 	}},
 	{"belief", "client holds the lock", func(p *painter, x, y float64) {
 		p.front.box("sign", x, y+1, 26, 16, owners[0], dark(owners[0]), "")

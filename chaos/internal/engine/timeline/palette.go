@@ -18,6 +18,7 @@ var (
 	ink      = hex(0x1A1A1A)
 	quiet    = hex(0x5F6368) // explanatory text
 	unowned  = hex(0xB5B5B5) // keys of attempts that failed
+	waiting  = hex(0x8A9099) // acquire calls
 	faulty   = hex(0x43474D) // faults
 	hairline = hex(0xE3E5E8)
 	laneEdge = hex(0xC4C8CD)
