@@ -66,12 +66,7 @@ func (m conformanceMode) reportRules(o outcome) (outcome, error) {
 			continue
 		}
 		runs = append(runs, rules.Run{Scenario: r.name, Checks: r.result.Checks, History: r.result.History})
-
-		link := rules.Link{Scenario: r.name, Description: r.resolved.Description, Exit: r.result.Summary.Exit, Reason: r.result.Reason}
-		if e := r.result.Summary.Explanation; e != nil {
-			link.Explanation = e.Text
-		}
-		page.Runs = append(page.Runs, link)
+		page.Runs = append(page.Runs, rules.Link{Scenario: r.name, Description: r.resolved.Description, Summary: r.result.Summary})
 	}
 
 	page.Rows = rules.Judge(runs)

@@ -26,9 +26,7 @@ type Page struct {
 type Link struct {
 	Scenario    string
 	Description string
-	Exit        int
-	Reason      string
-	Explanation string // of the first violation, if any
+	report.Summary
 }
 
 // HasFailure reports whether a run failed. Exit does not show that after an interruption.
@@ -36,8 +34,22 @@ func (p *Page) HasFailure() bool {
 	return slices.ContainsFunc(p.Runs, func(run Link) bool { return run.Exit == check.ExitFail })
 }
 
-// Write writes the page to the folder. Like [report.WriteIndex], it replaces only the page of a report.
+// Summaries returns the summaries of the runs.
+func (p *Page) Summaries() (all []*report.Summary) {
+	for i := range p.Runs {
+		all = append(all, &p.Runs[i].Summary)
+	}
+	return all
+}
+
+// Write writes the page and its summary to the folder, as [report.WritePage] does.
 func (p *Page) Write(folder string) error {
+	var parts []report.Part
+	for i := range p.Runs {
+		run := &p.Runs[i]
+		parts = append(parts, report.Part{Title: run.Scenario, Folder: run.Scenario, Result: run.Result, Reason: run.Reason})
+	}
+
 	t := report.PageTemplate(pageTemplate, nil)
-	return report.WritePage(folder, func(w io.Writer) error { return t.Execute(w, p) })
+	return report.WritePage(folder, p.Exit, p.Reason, parts, func(w io.Writer) error { return t.Execute(w, p) })
 }

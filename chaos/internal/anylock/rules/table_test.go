@@ -187,7 +187,7 @@ func TestARuleFailsOnlyIfNoOtherCauseRemains(t *testing.T) {
 func TestThePageLinksToTheRunsAndReplacesOnlyAReport(t *testing.T) {
 	folder := t.TempDir()
 	index := filepath.Join(folder, report.IndexFile)
-	page := Page{Lock: "<b>", Rows: Judge(passing()), Runs: []Link{{Scenario: "my own"}, {Scenario: "a:#1?%41"}}}
+	page := Page{Lock: "<b>", Rows: Judge(passing()), Runs: []Link{{Scenario: "my own", Nodes: 5}, {Scenario: "a:#1?%41", Nodes: 3}}}
 	require.NoError(t, page.Write(folder))
 	require.NoError(t, page.Write(folder))
 
@@ -197,6 +197,11 @@ func TestThePageLinksToTheRunsAndReplacesOnlyAReport(t *testing.T) {
 	assert.Contains(t, string(text), `href="my%20own/index.html"`)
 	assert.Contains(t, string(text), `href="./a:%231%3F%2541/index.html"`)
 	assert.Contains(t, string(text), "&lt;b&gt;")
+	assert.Regexp(t, `(?s)What was tested.*Nodes</dt><dd>3 or 5.*The rules of Redlock, for`, string(text))
+
+	summary, err := os.ReadFile(filepath.Join(folder, report.SummaryFile))
+	require.NoError(t, err)
+	assert.Regexp(t, `(?s)"result": "PASS".*"folder": "my own"`, string(summary))
 
 	require.NoError(t, os.WriteFile(index, []byte("my page"), 0o666))
 	assert.ErrorIs(t, page.Write(folder), report.ErrNotOurs)

@@ -35,7 +35,7 @@ func attacks(episodes []history.Episode, grants []grant, asked time.Duration) []
 const rateWindow = 500 * time.Millisecond
 
 func attack(fault string, episodes []history.Episode, times []time.Duration, asked time.Duration) Attack {
-	a := Attack{Fault: fault, Where: where(episodes), Struck: len(episodes)}
+	a := Attack{Fault: fault, Where: where(episodes), Struck: len(episodes), Size: sizeOf(episodes)}
 	slices.SortFunc(episodes, func(x, y history.Episode) int { return cmp.Compare(x.From, y.From) })
 	var recovery []time.Duration
 	var during, before, after []history.Span

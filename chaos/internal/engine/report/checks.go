@@ -13,7 +13,8 @@ import (
 // statuses is the order in which reports list checks.
 var statuses = []check.Status{check.Failed, check.Inconclusive, check.Passed, check.Skipped}
 
-// writeChecks writes the few checks of a harness run as a table, and those of a plan in groups.
+// writeChecks writes the few checks of a harness run as a table. For a plan, it writes the counts, and
+// the failed and inconclusive checks in groups.
 func (s *Summary) writeChecks(out *bytes.Buffer) {
 	if len(s.Checks) == 0 {
 		return
@@ -30,7 +31,7 @@ func (s *Summary) writeChecks(out *bytes.Buffer) {
 	fmt.Fprintf(out, "Checks: %s\n", s.checkCounts())
 	var short []check.Outcome
 	for _, c := range s.Checks {
-		if c.Status != check.Passed {
+		if c.Status == check.Failed || c.Status == check.Inconclusive {
 			c.Detail, _, _ = strings.Cut(c.Detail, ": ") // the findings are printed below
 			short = append(short, c)
 		}

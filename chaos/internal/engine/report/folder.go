@@ -101,17 +101,23 @@ func (f *Folder) write(run Run, timeline Painter, summary *Summary) error {
 			return err
 		}
 	}
-	err := f.file(SummaryFile, func(w io.Writer) error {
-		lines := json.NewEncoder(w)
-		lines.SetIndent("", "  ")
-		lines.SetEscapeHTML(false)
-		return lines.Encode(storedSummary{summary, run.Description})
-	})
+	if err := f.writeSummary(storedSummary{summary, run.Description}); err != nil {
+		return err
+	}
+
+	page, err := loadIndex(f.path, run.Exit, run.Reason, []Section{{Folder: "."}})
 	if err != nil {
 		return err
 	}
-	return f.file(IndexFile, func(w io.Writer) error {
-		return renderIndex(w, f.path, run.Exit, run.Reason, []Section{{Folder: "."}})
+	return f.file(IndexFile, page.render)
+}
+
+func (f *Folder) writeSummary(summary any) error {
+	return f.file(SummaryFile, func(w io.Writer) error {
+		lines := json.NewEncoder(w)
+		lines.SetIndent("", "  ")
+		lines.SetEscapeHTML(false)
+		return lines.Encode(summary)
 	})
 }
 
@@ -153,7 +159,7 @@ func checkFolder(path string) error {
 		if filepath.Ext(e.Name()) == ".xml" { // such as the file of -junit; no report replaces it
 			continue
 		}
-		if e.IsDir() && checkSummary(filepath.Join(path, e.Name(), SummaryFile)) == nil {
+		if _, err := checkSummary(filepath.Join(path, e.Name(), SummaryFile)); e.IsDir() && err == nil {
 			return listError{}
 		}
 		name := strings.TrimSuffix(e.Name(), partSuffix)
@@ -173,9 +179,14 @@ func checkFolder(path string) error {
 	if err := checkIndex(path); err != nil {
 		return err
 	}
+	if whole[SummaryFile] {
+		isOverview, err := checkSummary(filepath.Join(path, SummaryFile))
+		if err != nil || !isOverview {
+			return err
+		}
+		delete(whole, SummaryFile) // an overview says nothing about the other files of its folder
+	}
 	switch {
-	case whole[SummaryFile]:
-		return checkSummary(filepath.Join(path, SummaryFile))
 	case whole[HistoryFile]:
 		return checkHistory(filepath.Join(path, HistoryFile))
 	case len(whole) > 0: // a report writes history.jsonl first, so these files are not from a report
@@ -184,16 +195,17 @@ func checkFolder(path string) error {
 	return nil
 }
 
-func checkSummary(path string) error {
+// checkSummary returns an error unless the file is the summary of a report, or an [overview].
+func checkSummary(path string) (isOverview bool, err error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return err
+		return false, err
 	}
-	var s Summary
+	var s overview
 	if json.Unmarshal(content, &s) != nil || s.MadeBy != Maker {
-		return fmt.Errorf("%q: %w", SummaryFile, ErrNotOurs)
+		return false, fmt.Errorf("%q: %w", SummaryFile, ErrNotOurs)
 	}
-	return nil
+	return s.Reports != nil, nil
 }
 
 func checkHistory(path string) error {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"cmp"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -36,31 +35,27 @@ const (
 type Section struct {
 	Title  string
 	Folder string // the phase's report, relative to the page; empty if the phase did not run
+
+	// Auxiliary leaves the section out of the page's statement of what was tested, because it has other
+	// settings than the user chose.
+	Auxiliary bool
 }
 
-// WriteIndex writes a page to the folder path, which it creates if necessary. The page gives the
-// verdict for the exit status, and shows the sections. An index.html that is not from a report is
-// refused with ErrNotOurs.
+// WriteIndex calls [WritePage] with a page that gives the verdict for the exit status, says what the
+// sections tested, and shows their reports.
 func WriteIndex(path string, exit int, reason string, sections []Section) error {
-	return WritePage(path, func(w io.Writer) error { return renderIndex(w, path, exit, reason, sections) })
-}
-
-// WritePage is like [WriteIndex], but render supplies the HTML. If render fails, the earlier page
-// remains. A later report replaces the page only if it contains the tag
-//
-//	<meta name="generator" content="github.com/quorumlock/redlock/chaos">
-func WritePage(path string, render func(io.Writer) error) error {
-	err := cmp.Or(os.MkdirAll(path, 0o777), checkIndex(path))
-	if summary := filepath.Join(path, SummaryFile); err == nil && checkSummary(summary) == nil {
-		err = os.Remove(summary) // an earlier run's summary would seem to describe this run
-	}
-	if err == nil {
-		err = (&Folder{path}).file(IndexFile, render)
-	}
+	page, err := loadIndex(path, exit, reason, sections)
 	if err != nil {
 		return fmt.Errorf("report: %s: %w", path, err)
 	}
-	return nil
+
+	var parts []Part
+	for i := range page.Sections {
+		if s := &page.Sections[i]; s.Summary != nil {
+			parts = append(parts, Part{Title: s.Title, Folder: s.Folder, Result: s.Result, Reason: s.Reason})
+		}
+	}
+	return WritePage(path, exit, reason, parts, page.render)
 }
 
 // checkIndex returns nil if the folder has no index.html, or has one that this package wrote.
@@ -80,6 +75,8 @@ type indexPage struct {
 	Exit     int
 	Reason   string
 	Sections []pageSection
+	Tested   []*Summary // of the sections that are not auxiliary
+	Scope    string     // names the sections of Tested
 }
 
 type pageSection struct {
@@ -90,22 +87,38 @@ type pageSection struct {
 	Files         []string
 }
 
-// renderIndex writes the page of the folder path to w, from the files of the sections.
-func renderIndex(w io.Writer, path string, exit int, reason string, sections []Section) error {
-	p := indexPage{exit, reason, make([]pageSection, len(sections))}
-	for i, s := range sections {
-		if p.Sections[i].Section = s; s.Folder == "" {
+// loadIndex reads the reports of the sections of the folder path.
+func loadIndex(path string, exit int, reason string, sections []Section) (*indexPage, error) {
+	p := &indexPage{Exit: exit, Reason: reason, Sections: make([]pageSection, len(sections))}
+	var titles []string
+	for i, section := range sections {
+		s := &p.Sections[i]
+		s.Section = section
+		if s.Folder == "" {
 			continue
 		}
-		if err := p.Sections[i].load(filepath.Join(path, s.Folder)); err != nil {
-			return err
+
+		if err := s.load(filepath.Join(path, s.Folder)); err != nil {
+			return nil, err
+		}
+		if !s.Auxiliary {
+			p.Tested, titles = append(p.Tested, s.Summary), append(titles, s.Title)
 		}
 	}
+
+	p.Scope = humanize.Plural(len(titles), "scenario")
+	if len(titles) == 1 {
+		p.Scope = titles[0]
+	}
+	return p, nil
+}
+
+func (p *indexPage) render(w io.Writer) error {
 	t := PageTemplate(indexTemplate, template.FuncMap{
 		"counts": (*Summary).found, "checkCounts": (*Summary).checkCounts, "grouped": grouped,
 		"verified": (*Attack).verified, "duration": (*Attack).duration, "recovery": (*Attack).slowestRecovery,
 		"finding": (*Finding).line, "first": func(all []Finding) []Finding { return all[:min(len(all), pageFindings)] },
-		"owner":   history.Owner,
+		"owner": history.Owner, "alone": func(s *Summary) []*Summary { return []*Summary{s} },
 		"seconds": func(ms float64) float64 { return ms / 1000 }, "next": func(i int) int { return i + 1 },
 	})
 	return t.Execute(w, p)

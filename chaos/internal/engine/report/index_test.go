@@ -51,16 +51,23 @@ func TestThePageLeadsWithTheVerdict(t *testing.T) {
 	path, run := t.TempDir(), checked()
 	for exit, word := range []string{"PASS", "FAIL", "INCONCLUSIVE", "INCONCLUSIVE"} {
 		run.Exit = exit
-		assert.Regexp(t, `(?s)<body>\s*<header[^>]*>\s*<h1>`+word+`</h1>.*the reason.*Faults: [^<]*clock-jump.*mutual exclusion.*two holders.*fencing, order.*no tokens`+
+		assert.Regexp(t, `(?s)<body>\s*<header[^>]*>\s*<h1>`+word+`</h1>.*the reason.*Faults</dt>.*<b>clock-jump</b>.*mutual exclusion.*two holders.*fencing, order.*no tokens`+
 			`.*"wide"><svg id="timeline">.*clock-jump</td>.*1/1.*overlap at.*the command.*href="./history.jsonl"`, publish(t, path, run))
 	}
 	assert.Contains(t, read(t, path, report.SummaryFile), `"status": "skipped"`)
+}
+
+func TestTheChecksAndTheTimelineComeBeforeTheCommands(t *testing.T) {
+	run := checked()
+	run.Explanation = &report.Explanation{Text: "the cause", Steps: []report.Step{{Kind: "command", Text: "EVALSHA script 3"}}}
+	assert.Regexp(t, `(?s)the cause.*<h2>Checks.*<svg id="timeline">.*EVALSHA script 3`, publish(t, t.TempDir(), run))
 }
 
 func TestThePageEscapesNamesAndShowsTheTailOfStderr(t *testing.T) {
 	const markup = "<script>alert(1)</script>"
 	path, run := t.TempDir(), checked()
 	run.History.Plan, run.History.Lock, run.Reason, run.Replay, run.Checks[0].Name, run.Marks[0].Name = markup, markup, markup, markup, markup, markup
+	run.History.Servers, run.History.Version = []string{markup}, markup
 	run.Stderr = []byte("first line\n" + strings.Repeat("noise\n", 100) + "\x1b\xff" + markup)
 	page := publish(t, path, run)
 	assert.NotContains(t, page, "<script")
@@ -97,7 +104,7 @@ func TestAPageThatFailsToRenderLeavesTheEarlierPage(t *testing.T) {
 	path := t.TempDir()
 	require.NoError(t, report.WriteIndex(path, 2, "not finished", nil))
 
-	err := report.WritePage(path, func(io.Writer) error { return assert.AnError })
+	err := report.WritePage(path, 0, "", nil, func(io.Writer) error { return assert.AnError })
 	require.ErrorIs(t, err, assert.AnError)
 	assert.Contains(t, read(t, path, report.IndexFile), "not finished")
 }
@@ -110,7 +117,7 @@ func TestTheTerminalGroupsTheChecksOfAPlanAndListsThoseOfAScenario(t *testing.T)
 		require.NoError(t, summary.WriteText(&out))
 		return out.String()
 	}
-	assert.Contains(t, text(), "Checks: 1 failed, 1 passed, 2 skipped\n  failed (expected): mutual exclusion\n  skipped (no tokens): fencing, order\n")
+	assert.Contains(t, text(), "Checks: 1 failed, 1 passed, 2 skipped\n  failed (expected): mutual exclusion\n\n")
 	run.History.Lock = "redsync"
 	assert.Contains(t, text(), "\nrecovery          passed   within 5 ms\n")
 	assert.Contains(t, text(), "\nScenario node-clock-jump, lock \"redsync\", seed 7: expected violation\n")

@@ -1,10 +1,6 @@
 package report
 
-import (
-	"runtime/debug"
-
-	"github.com/quorumlock/redlock/chaos/internal/engine/check"
-)
+import "github.com/quorumlock/redlock/chaos/internal/engine/check"
 
 // Marks converts findings to marks for the report. The report derives further marks for stale
 // writes and lost updates from the history.
@@ -20,18 +16,4 @@ func Marks(findings []check.Finding) (marks []Mark) {
 		marks = append(marks, Mark{Kind: kind, Name: f.Name, From: f.From, To: f.To, Clients: f.Clients, Text: f.Text})
 	}
 	return marks
-}
-
-// Commit returns the VCS revision of the binary, or "" if the build did not record it.
-func Commit() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	for _, setting := range info.Settings {
-		if setting.Key == "vcs.revision" {
-			return setting.Value
-		}
-	}
-	return ""
 }

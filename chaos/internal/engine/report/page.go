@@ -22,12 +22,14 @@ var layout string
 // does not parse.
 //
 // In addition to funcs, content may call "clean" ([humanize.Clean]), "link" (the URL of a relative path) and
-// "word" ([check.ExitWord]). The template "status" gives the CSS class for an exit status.
+// "word" ([check.ExitWord]). The template "status" gives the CSS class for an exit status. The template
+// "tested" says what was tested, given a non-empty []*Summary.
 func PageTemplate(content string, funcs template.FuncMap) *template.Template {
 	t := template.New("layout").Funcs(template.FuncMap{
 		"clean":     humanize.Clean,
 		"link":      link,
 		"word":      check.ExitWord,
+		"describe":  describeRuns,
 		"generator": func() string { return Generator },
 	})
 	t = template.Must(t.Parse(layout))

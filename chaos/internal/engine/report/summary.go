@@ -30,7 +30,7 @@ type Summary struct {
 	Expect  string `json:"expect"`         // what the plan is expected to show
 	Backend string `json:"backend"`
 	Seed    uint64 `json:"seed"`
-	Commit  string `json:"commit,omitempty"`
+	Commit  string `json:"commit,omitempty"`  // of this project, if the build recorded it; see Settings.Version
 	Replay  string `json:"replay,omitempty"`  // the command that runs it again
 	History string `json:"history,omitempty"` // hash of the history; identical runs have the same hash
 
@@ -38,6 +38,8 @@ type Summary struct {
 	Quorum  int     `json:"quorum"`
 	Clients int     `json:"clients"`
 	Seconds float64 `json:"seconds"` // true time from the first to the last event
+
+	Settings Settings `json:"settings,omitzero"` // zero in the summaries of earlier releases
 
 	Result  string `json:"result"`           // "PASS", "FAIL" or "INCONCLUSIVE"
 	Verdict string `json:"verdict"`          // a [check.Verdict], which also tells whether a violation was expected
@@ -94,6 +96,7 @@ type Attack struct {
 	Where  string `json:"where"`  // the targets, such as "nodes 1-5"
 	Struck int    `json:"struck"` // number of injections
 	Seen   int    `json:"seen"`   // number of injections that were observed to take effect
+	Size   Size   `json:"size,omitzero"`
 
 	ActedMS float64 `json:"acted_ms"` // total time the fault was active; 0 for an instant fault
 	Grants  int     `json:"grants"`   // grants while the fault was active
@@ -136,7 +139,7 @@ func Summarize(run Run) Summary {
 		MadeBy: Maker, Format: SummaryFormat,
 		Plan: h.Plan, Lock: h.Lock, Class: string(h.Class), Expect: h.Expect, Backend: h.Backend, Seed: h.Seed,
 		Commit: run.Commit, Replay: run.Replay,
-		Nodes: h.Nodes, Quorum: h.Quorum, Clients: h.Clients,
+		Nodes: h.Nodes, Quorum: h.Quorum, Clients: h.Clients, Settings: settingsOf(&h.Header),
 		Verdict: run.Verdict, Exit: run.Exit, Reason: run.Reason, Checks: run.Checks, Pace: run.Pace,
 		Result: check.ExitWord(run.Exit), Explanation: run.Explanation,
 	}

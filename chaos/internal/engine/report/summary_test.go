@@ -35,8 +35,11 @@ func TestASummaryCountsBeforeDuringAndAfterTheFaults(t *testing.T) {
 	assert.Equal(t, 0, sum.After.Grants, "the healing is recorded at 1 s")
 	assert.Equal(t, report.Phase{Seconds: 1.1, Grants: 10, P50: 5, P99: 10}, sum.All)
 	assert.Equal(t, []report.Attack{
-		{Fault: "flush", Where: "node 1", Struck: 1, Seen: 1, Before: 10, After: 3 / 0.49, Recovered: 1, RecoveryP50: 98, RecoveryMax: 98},
-		{Fault: "kill", Where: "nodes 2 and 3", Struck: 2, Seen: 2, ActedMS: 200, Grants: 2, Before: 4 / 0.35, After: 10, Recovered: 2, RecoveryP50: 56, RecoveryMax: 56},
+		{Fault: "flush", Where: "node 1", Struck: 1, Seen: 1, Size: report.Size{Times: 1}, Before: 10, After: 3 / 0.49, Recovered: 1, RecoveryP50: 98, RecoveryMax: 98},
+		{
+			Fault: "kill", Where: "nodes 2 and 3", Struck: 2, Seen: 2, Size: report.Size{Times: 2, For: report.Range{Min: 100, Max: 200}},
+			ActedMS: 200, Grants: 2, Before: 4 / 0.35, After: 10, Recovered: 2, RecoveryP50: 56, RecoveryMax: 56,
+		},
 	}, sum.Attacks)
 }
 
