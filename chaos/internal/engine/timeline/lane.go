@@ -68,7 +68,7 @@ func (p *painter) clientLane(c *track, striped bool) {
 	for _, b := range p.within(c.elsewhere) {
 		left, right := p.clip(b.Span)
 		p.used["elsewhere"] = true
-		p.lanes.box("elsewhere", left, bottom+1, max(1, right-left), 2, unowned, none, b.title)
+		p.lanes.box("elsewhere", left, bottom+1, max(1, right-left), 2, faded(p.colourOf(c.number), 0.6), none, b.title)
 	}
 	p.extensions("extended", c.extended, bottom+extensionRow-3)
 	p.extensions("not-extended", c.notExtended, bottom+extensionRow-3)

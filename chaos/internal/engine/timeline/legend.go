@@ -25,7 +25,7 @@ var signs = []sign{
 	{"extended", "extension succeeded (sampled if dense)", func(p *painter, x, y float64) { p.glyph(p.front, "extended", x+13, y+9, "") }},
 	{"not-extended", "extension failed (sampled if dense)", func(p *painter, x, y float64) { p.glyph(p.front, "not-extended", x+13, y+9, "") }},
 	{"elsewhere", "client holds another lock", func(p *painter, x, y float64) {
-		p.front.box("sign", x, y+8, 26, 2, unowned, none, "")
+		p.front.box("sign", x, y+15, 26, 2, faded(owners[0], 0.6), none, "")
 	}},
 	{"stall", "client is paused", func(p *painter, x, y float64) {
 		p.front.box("sign", x, y+1, 26, 16, none, faulty, "")
