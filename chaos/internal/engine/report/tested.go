@@ -26,7 +26,7 @@ func describeRuns(runs []*Summary) tested {
 	var (
 		ttl        Range
 		nodes      []int
-		clients    []int
+		clients    Range
 		options    []*Options
 		servers    []string
 		conditions []string
@@ -35,8 +35,10 @@ func describeRuns(runs []*Summary) tested {
 	for _, run := range runs {
 		s := &run.Settings
 		ttl = ttl.union(s.TTL)
-		nodes, clients = append(nodes, run.Nodes), append(clients, run.Clients)
-		servers, conditions = append(servers, s.Servers...), append(conditions, s.Conditions...)
+		nodes = append(nodes, run.Nodes)
+		clients = clients.union(rangeOf(float64(run.Clients)))
+		servers = append(servers, s.Servers...)
+		conditions = append(conditions, s.Conditions...)
 		if s.Options != nil {
 			options = append(options, s.Options)
 		}
@@ -50,7 +52,7 @@ func describeRuns(runs []*Summary) tested {
 	return tested{
 		Settings: []fact{
 			{"Lock", cmp.Or(first.Lock, "redlock")},
-			{"Nodes", anyOf(nodes, humanize.Thousands) + ", with " + anyOf(clients, humanize.Thousands) + " clients"},
+			{"Nodes", anyOf(nodes, humanize.Thousands) + ", with " + clients.format(number) + " clients"},
 			{"TTL", ttl.format(length)},
 			{"Timeouts", timeouts},
 			{"Guards", guards},
