@@ -26,7 +26,7 @@ type Settings struct {
 // Options are the options of the clients of package redlock. A guard or RetryFor of zero is off.
 type Options struct {
 	NodeTimeout    float64 `json:"node_timeout_ms"`
-	ConnectTimeout float64 `json:"connect_timeout_ms"`
+	ConnectTimeout float64 `json:"connect_timeout_ms,omitempty"` // zero if the history does not record it
 	RetryFor       float64 `json:"retry_for_ms"`
 	RestartGuard   float64 `json:"restart_guard_ms"`
 	LossGuard      float64 `json:"loss_guard_ms"`

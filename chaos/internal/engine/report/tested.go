@@ -84,10 +84,12 @@ func describeOptions(all []*Options) (timeouts, guards string) {
 		fencing = append(fencing, map[bool]string{true: "on", false: "off"}[o.Fencing])
 	}
 
-	timeouts = fmt.Sprintf("node timeout %s, connect timeout %s, outage retries %s",
-		values(func(o *Options) float64 { return o.NodeTimeout }, length),
-		values(func(o *Options) float64 { return o.ConnectTimeout }, length),
-		values(func(o *Options) float64 { return o.RetryFor }, lengthOrOff))
+	timeouts = "node timeout " + values(func(o *Options) float64 { return o.NodeTimeout }, length)
+	if all[0].ConnectTimeout > 0 {
+		timeouts += ", connect timeout " + values(func(o *Options) float64 { return o.ConnectTimeout }, length)
+	}
+	timeouts += ", outage retries " + values(func(o *Options) float64 { return o.RetryFor }, lengthOrOff)
+
 	guards = fmt.Sprintf("restart guard %s, loss guard %s, fencing %s, drift allowance %s",
 		values(func(o *Options) float64 { return o.RestartGuard }, lengthOrOff),
 		values(func(o *Options) float64 { return o.LossGuard }, lengthOrOff),

@@ -84,6 +84,12 @@ func TestTheOptionsOfAnotherLockAreUnknownAndNotOff(t *testing.T) {
 	assert.NotContains(t, read(t, path, report.SummaryFile), "guard")
 }
 
+func TestAConnectTimeoutThatWasNotRecordedIsNotShown(t *testing.T) {
+	run := configured()
+	run.History.Connect = 0
+	assert.Contains(t, statement(t, publish(t, t.TempDir(), run)), "node timeout 20 ms, outage retries off")
+}
+
 func TestAnIndexSaysWhatAllButItsAuxiliarySectionsTested(t *testing.T) {
 	path := t.TempDir()
 	publish(t, filepath.Join(path, "a"), configured(injection{fault: "kill", lasts: time.Second, size: history.FaultSize{Targets: 1}}))
