@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/bench/internal/workload"
 )
 
 func hasWorkload(scenarios []scenario.Scenario) bool {
@@ -25,8 +26,8 @@ func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 		nodesGiven = nodesGiven || f.Name == "nodes"
 		if own.Lookup(f.Name) != nil && !alone {
 			err = fmt.Errorf("-%s applies only to the workload scenario; use it with -only workload", f.Name)
-		} else if (f.Name == "hosts" || f.Name == "contenders") && s.workload.Workload.Contended == 0 {
-			err = fmt.Errorf("-%s applies only to contended jobs; add a share such as -contended 100%%", f.Name)
+		} else if unused := checkApplies(f.Name, s.workload.Workload); unused != nil {
+			err = unused
 		}
 	})
 	if err != nil {
@@ -47,6 +48,20 @@ func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 		return errors.New("-nodes process cannot run in simulated time; add -realtime, or remove -nodes")
 	case !c.RealTime:
 		s.nodes = fleet.Embedded
+	}
+	return nil
+}
+
+// checkApplies returns an error if the named flag would have no effect on w.
+func checkApplies(name string, w workload.Spec) error {
+	contended := w.Contended > 0 || w.Tick > 0
+	switch {
+	case name == "hosts" && !contended && w.Ping == 0:
+		return errors.New("-hosts applies only to contended jobs, -tick and -ping; add a share such as -contended 100%")
+	case name == "contenders" && !contended:
+		return errors.New("-contenders applies only to contended jobs; add a share such as -contended 100%")
+	case name == "contended" && w.Tick > 0 && w.Contended < 1:
+		return errors.New("with -tick, every host tries to run every job; remove -contended")
 	}
 	return nil
 }

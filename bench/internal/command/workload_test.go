@@ -39,21 +39,40 @@ func TestSimulatedWorkloadMatchesItsPredictions(t *testing.T) {
 }
 
 // A job of 1 s needs no extension, so ten jobs per second send 20 commands per second to each node.
+// Each node executes 50 per second, and 30 days have 2,592,000 seconds.
 func TestTheWorkloadEndsWithOneRowPerNodeCount(t *testing.T) {
 	want := []string{
-		"failures commands/s commands/s downtime",
-		"nodes tolerated in all per node per year",
-		"3 1 60 20 94.6 s",
-		"4 1 80 20 3.15 min",
-		"5 2 100 20 315 ms",
+		"failures commands/s commands/s downtime received executed",
+		"nodes tolerated in all per node per year per 30 days per 30 days",
+		"3 1 60 20 94.6 s 155,520,000 388,800,000",
+		"4 1 80 20 3.15 min 207,360,000 518,400,000",
+		"5 2 100 20 315 ms 259,200,000 648,000,000",
 	}
 	for _, guard := range []string{"", "-loss-guard 30s"} {
 		status, out, _ := runWorkload(t, "-masters 3,4,5 -job 1s -rate 10/s "+guard)
 		require.Equal(t, command.AsPredicted, status, out)
+		assert.Contains(t, lastTable(out), strings.Join(want, " "))
+	}
+}
 
-		paragraphs := strings.Split(out, "\n\n")
-		lastTable := paragraphs[len(paragraphs)-2] // the verdict follows it
-		assert.Contains(t, strings.Join(strings.Fields(lastTable), " "), strings.Join(want, " "))
+// lastTable returns the last table with its notes, as words on one line.
+func lastTable(out string) string {
+	paragraphs := strings.Split(out, "\n\n")
+	table := paragraphs[len(paragraphs)-2] // the verdict follows it
+	return strings.Join(strings.Fields(table), " ")
+}
+
+func TestTheSummarySaysWhichTimersItCounts(t *testing.T) {
+	const once = "-job 1s -rate 2/5m -hosts 3 -contenders skip -tick 1m"
+	for args, want := range map[string]string{
+		"-job 1s":                    `Not counted: .* once \(add -tick\), and .*Ping \(add -ping\)`,
+		"-job 1s -hosts 3 -ping 10s": `Counted: Client.Ping every 10s on each of 3 hosts. Not counted: .*-tick`,
+		once:                         `Counted: 2 jobs under once .* 5m0s.* 3 hosts. The hosts stay connected.*-short-lived. Not counted: .*-ping`,
+		once + " -short-lived":       `Counted: 2 jobs under once .* Each tick connects anew`,
+	} {
+		status, out, _ := runWorkload(t, "-masters 1 "+args)
+		require.Equal(t, command.AsPredicted, status, out)
+		assert.Regexp(t, want, lastTable(out), args)
 	}
 }
 
@@ -90,6 +109,17 @@ func TestErrorsForInvalidWorkloadFlagsSuggestAFix(t *testing.T) {
 		"-rate 200/M":                          "use m for minutes",
 		"-rate 1/5":                            "write 5s, 5m",
 		"-job 24h -ttl 1s":                     "use -ttl 8.641s",
+		"-tick 60":                             "write 60s, 60m",
+		"-tick 0s":                             "want a duration from 1s",
+		"-ping 2h":                             "want a duration from 1s",
+		"-tick 1m":                             "shorten -job",
+		"-tick 1m -rate 1.5/h":                 "a whole number of jobs",
+		"-tick 7m -rate 1/h":                   "must divide the period",
+		"-tick 1s -rate 7/week":                "use a longer -tick",
+		"-tick 1m -rate 1/h -contended 10%":    "remove -contended",
+		"-ping 10s -contenders skip":           "-contended 100%",
+		"-ping 10s -short-lived":               "without -short-lived",
+		"-ping 10s -urls " + url:               "need simulated time",
 		"-yes":                                 "add -urls",
 		"-urls=":                               "use -urls redis://",
 		"-nodes process":                       "add -realtime",

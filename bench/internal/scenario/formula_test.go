@@ -28,7 +28,7 @@ func TestTheCostModelPredictsTheClient(t *testing.T) {
 		"waits with one poll":            {Jobs: 3, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Wait: true, Fencing: true},
 		"waits with a short TTL":         {Jobs: 3, Interval: s, Duration: 5 * s, TTL: s / 2, Contended: 1, Wait: true},
 	} {
-		got, err := workload.Simulate(t.Context(), w, 3)
+		got, err := workload.Simulate(t.Context(), workload.Spec{Workload: w}, 3)
 		require.NoError(t, err, name)
 		want, tolerance := w.Predict(3).Total(), 0.0
 		if w.Wait {

@@ -32,7 +32,7 @@ func (e *Env) loneJobsOn(ctx context.Context, n int) error {
 	contended.Contended, contended.Wait = 1, true
 	var runs []commandCount
 	for _, w := range []cost.Workload{exampleJob, repeated, contended} {
-		r, err := workload.Simulate(ctx, w, n)
+		r, err := workload.Simulate(ctx, workload.Spec{Workload: w}, n)
 		if err != nil {
 			return err
 		}

@@ -46,7 +46,7 @@ var Workload = Scenario{
 
 type workloadRun struct {
 	*Env
-	sample cost.Workload
+	sample workload.Spec
 	rows   []workloadRow
 }
 
@@ -58,7 +58,7 @@ type workloadRow struct {
 }
 
 func (r *workloadRun) measureAll(ctx context.Context) error {
-	c, length := r.Workload, workload.Length(r.sample)
+	c, length := r.Workload, r.sample.Length()
 	group, running := errgroup.WithContext(ctx)
 	if c.Servers != nil { // run one at a time, because the runs share the servers' counters
 		group.SetLimit(1)
@@ -149,6 +149,9 @@ func (r *workloadRun) scaledSection(name, title, about string) {
 func (r *workloadRun) reportCommands() {
 	r.scaledSection("workload-total", "Commands on all nodes", "Figures per second are the figures per job times the rate.")
 	r.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
+	if r.sample.HasTimers() {
+		r.note("Figures per job include the ticks and the calls of Ping between the jobs.")
+	}
 	if !r.sample.ShortLived {
 		r.note("These steady-state figures omit each client's first handshake.")
 	}
@@ -223,10 +226,13 @@ func (r *workloadRun) reportLossGuard() {
 	}
 }
 
-// reportSummary repeats the figures that decide how many nodes to use.
+// reportSummary gives the figures that decide how many nodes to use, and the totals for 30 days.
 func (r *workloadRun) reportSummary() {
 	r.scaledSection("workload-summary", "Summary by node count", "Commands are measured, and the other figures are computed.")
-	r.note("Commands are those that the nodes receive.")
+	r.note("Commands/s are those that the nodes receive. Executed commands add the calls inside scripts.")
+	for _, sentence := range r.Workload.Timers() {
+		r.note("%s", sentence)
+	}
 	r.note("Downtime is for nodes that fail independently, each down %.4g%% of the time.", 100*r.Workload.Down)
 	if r.sample.LossGuard > 0 {
 		r.note("Downtime excludes the time in which the loss guard delays locks; see the previous table.")
@@ -240,8 +246,17 @@ func (r *workloadRun) reportSummary() {
 			row.sample("", "commands/s in all", report.Rate, withoutFloatError(rate)),
 			row.sample("", "commands/s per node", report.Rate, withoutFloatError(rate/float64(row.nodes))),
 			row.sample("", "downtime per year", report.Time, downtimePerYear(row.nodes, r.Workload.Down)),
+			row.sample("", "received per 30 days", report.Number, r.per30Days(row.measured.Received)),
 		)
+		if row.Executed > 0 {
+			r.Add(row.sample("", "executed per 30 days", report.Number, r.per30Days(row.measured.Executed)))
+		}
 	}
+}
+
+// per30Days converts commands per job to a whole number of commands per 30 days.
+func (r *workloadRun) per30Days(perJob float64) float64 {
+	return math.Round(perJob * 30 * 24 / r.sample.Interval.Hours())
 }
 
 // withoutFloatError rounds the result of a division, so that equal counts are formatted alike.

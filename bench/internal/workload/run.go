@@ -1,4 +1,4 @@
-// Package workload runs a [cost.Workload] through the real client, in simulated or real time,
+// Package workload runs a [Spec] through the real client, in simulated or real time,
 // and measures its traffic.
 package workload
 
@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const (
@@ -45,7 +44,7 @@ func (r Result) Logins() (n int) {
 
 // Run runs w on the servers, with keys that start with prefix. It deletes those keys even if it
 // fails or ctx ends; the error wraps [ErrCleanup] if keys may remain.
-func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix string) (Result, error) {
+func Run(ctx context.Context, w Spec, servers []*redis.Options, prefix string) (Result, error) {
 	o := newObserver(servers)
 	defer o.close()
 	// Check that keys can be deleted before creating any. Use only one key, because a server that
@@ -56,7 +55,7 @@ func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix 
 		}
 		return Result{}, fmt.Errorf("testing the servers; check their URLs and permissions:\n%w", err)
 	}
-	r := runner{Workload: w, servers: servers, prefix: prefix, meter: newMeter(), lags: make([]time.Duration, w.Jobs)}
+	r := runner{Spec: w, servers: servers, prefix: prefix, meter: newMeter(), lags: make([]time.Duration, w.Jobs)}
 	before, counted := o.executed(ctx)
 	err := r.run(ctx)
 	if errors.Is(err, redlock.ErrLost) {
@@ -67,7 +66,7 @@ func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix 
 	if after, ok := o.executed(ctx); ok && counted {
 		result.Executed = max(after-before, 0) // the counters may have been reset
 	}
-	if failed := o.deleteKeys(context.WithoutCancel(ctx), keys(w, prefix)...); failed != nil {
+	if failed := o.deleteKeys(context.WithoutCancel(ctx), keys(w.Workload, prefix)...); failed != nil {
 		if errors.As(failed, new(net.Error)) || errors.Is(failed, io.EOF) {
 			err = errors.Join(errors.New("a server became unreachable during the run, so the counts are not reported"), err)
 		}
@@ -79,7 +78,7 @@ func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix 
 func lockName(job int) string { return fmt.Sprintf("job-%04d", job) }
 
 type runner struct {
-	cost.Workload
+	Spec
 	servers []*redis.Options
 	prefix  string
 	meter   *meter
@@ -124,14 +123,28 @@ func (r *runner) withClient(host int, use func(*redlock.Client) error) error {
 func (r *runner) runJobs(ctx context.Context) error {
 	r.began = time.Now()
 	group, running := errgroup.WithContext(ctx)
-	for i := 0; i < r.Jobs && r.sleepUntil(running, r.Job(i).Start) == nil; i++ {
-		held := make(chan struct{})
-		group.Go(func() error { return r.hold(running, i, held) })
-		for host := 1; r.Job(i).Contended && host <= r.OtherHosts(); host++ {
-			group.Go(func() error { return r.contend(running, host, i, held) })
+	for host := range 1 + r.OtherHosts() {
+		group.Go(func() error { return r.ping(running, host) })
+		for job := range r.PerPeriod {
+			group.Go(func() error { return r.tick(running, host, lockName(job)) })
 		}
 	}
+
+	if r.Tick == 0 {
+		r.startLocks(running, group)
+	}
 	return cmp.Or(group.Wait(), ctx.Err())
+}
+
+// startLocks starts each job as a plain lock, with its contenders, when the job is due.
+func (r *runner) startLocks(ctx context.Context, group *errgroup.Group) {
+	for i := 0; i < r.Jobs && r.sleepUntil(ctx, r.Job(i).Start) == nil; i++ {
+		held := make(chan struct{})
+		group.Go(func() error { return r.hold(ctx, i, held) })
+		for host := 1; r.Job(i).Contended && host <= r.OtherHosts(); host++ {
+			group.Go(func() error { return r.contend(ctx, host, i, held) })
+		}
+	}
 }
 
 // hold runs job i, and closes the channel when it has acquired the lock.

@@ -3,23 +3,31 @@ package workload
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const (
-	steadyJobs   = 200         // enough that the first and last jobs hardly affect the mean
-	fewJobs      = 10          // below this number, a simulation shortens its jobs instead
-	maxLongWaits = 20          // limit on waiters that poll hundreds of times or more
-	maxSimulated = 50_000      // limit on commands for all node counts; about 10 s of CPU time
-	startWindow  = time.Minute // a real-time run starts all its jobs within this time
+	steadyJobs    = 200 // enough that the first and last jobs hardly affect the mean
+	maxSampleJobs = 2 * steadyJobs
+	fewJobs       = 10          // below this number, a simulation shortens its jobs instead
+	maxSampleRuns = 50          // limit on the runs of a sample under once, which all have contenders
+	maxLongWaits  = 20          // limit on waiters that poll hundreds of times or more
+	maxSimulated  = 50_000      // limit on commands for all node counts; about 10 s of CPU time
+	startWindow   = time.Minute // a real-time run starts all its jobs within this time
 )
 
 // steady returns the workload with enough jobs to represent the steady state. The number of jobs is
 // adjusted to give a whole number of contended jobs.
-func (c *Config) steady() cost.Workload {
+func (c *Config) steady() Spec {
 	w := c.Workload
+	if w.Tick > 0 { // whole periods, and enough time for many calls of Ping
+		w.Jobs = w.PerPeriod * max(int(day/w.Period), 1)
+		return w
+	}
+
 	w.Jobs = steadyJobs
 	if w.Contended == 0 {
 		return w
@@ -34,15 +42,19 @@ func (c *Config) steady() cost.Workload {
 
 // Sample returns the reduced workload that is actually run. It has at least one contended job if
 // the full workload has any. Its jobs may be shortened in a simulation, but never in real time.
-func (c *Config) Sample(quick bool) cost.Workload {
+func (c *Config) Sample(quick bool) Spec {
 	w := c.steady()
+	if w.Tick > 0 {
+		return c.samplePeriods(w, quick)
+	}
+
 	limit := func(jobs int) {
 		w.Jobs = min(w.Jobs, jobs)
 		if w.Contended > 0 {
 			w.Contended = max(w.Contended, 1/float64(w.Jobs))
 		}
 	}
-	limit(2 * steadyJobs)
+	limit(maxSampleJobs)
 	if quick {
 		limit(fewJobs)
 	}
@@ -51,24 +63,53 @@ func (c *Config) Sample(quick bool) cost.Workload {
 		return w
 	}
 	for commands := c.commands(w); commands > maxSimulated; commands = c.commands(w) {
-		if w.Jobs > fewJobs {
+		switch {
+		case w.Jobs > fewJobs:
 			limit(max(w.Jobs*maxSimulated/commands/fewJobs, 1) * fewJobs)
-		} else {
+		case w.Ping > 0 && w.Interval > w.Duration: // most calls of Ping fall between the jobs
+			w.Interval = (w.Interval / 2).Round(time.Millisecond)
+		default:
 			w.Duration = (w.Duration / 2).Round(time.Millisecond)
 		}
 	}
 	return w
 }
 
-func (c *Config) commands(w cost.Workload) (sum int) {
+// samplePeriods reduces a workload under once: first to fewer periods, then to fewer jobs per
+// period, and then to a shorter period, which still has a run and an idle tick.
+func (c *Config) samplePeriods(w Spec, quick bool) Spec {
+	runs, budget := maxSampleRuns, maxSimulated
+	if quick {
+		runs, budget = fewJobs, maxSimulated/20
+	}
+	periods := w.periods()
+	w.PerPeriod = min(w.PerPeriod, runs)
+	w.Jobs = w.PerPeriod * min(periods, runs/w.PerPeriod)
+
+	for c.commands(w) > budget {
+		switch {
+		case w.periods() > 1:
+			w.Jobs = w.PerPeriod * (w.periods() / 2)
+		case w.PerPeriod > 1:
+			w.PerPeriod /= 2
+			w.Jobs = w.PerPeriod
+		case w.Period >= 2*time.Second:
+			w.Period = (w.Period / 2).Truncate(time.Second)
+			w.Tick = min(w.Tick, w.Period/2)
+			w.Duration = min(w.Duration, w.Period/4)
+		default: // package once has no shorter period
+			return w
+		}
+	}
+	return w
+}
+
+func (c *Config) commands(w Spec) (sum int) {
 	for _, nodes := range c.Masters {
 		sum += w.Predict(nodes).Total().Received
 	}
 	return sum
 }
-
-// Length returns how long w runs.
-func Length(w cost.Workload) time.Duration { return w.Job(w.Jobs - 1).End }
 
 // PerJob is the mean cost of a job and its contenders, summed over all nodes.
 type PerJob struct{ Received, Executed, BytesIn, BytesOut float64 }
@@ -76,7 +117,7 @@ type PerJob struct{ Received, Executed, BytesIn, BytesOut float64 }
 // SteadyState returns the cost per job, without the one-time setup of long-lived clients. It
 // scales the sample's result by the ratio of the predictions for the workload and for the sample,
 // which is 1 unless the sample was reduced. Bytes are not predicted.
-func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predicted, measured PerJob) {
+func (c *Config) SteadyState(sample Spec, nodes int, r Result) (predicted, measured PerJob) {
 	w := c.steady()
 	setup, rest := split(w, nodes)
 	sampleSetup, sampleRest := split(sample, nodes)
@@ -110,31 +151,37 @@ func scaleBytes(bytes, perPing int, from, to cost.Breakdown) float64 {
 func ratio(a, b int) float64 { return float64(a) / float64(b) }
 
 // split divides the prediction for w into the commands of [Result].Setup and all others.
-func split(w cost.Workload, nodes int) (setup int, rest cost.Count) {
-	one := cost.Workload{Jobs: 1, Duration: w.Duration, TTL: w.TTL, Fencing: w.Fencing}
-	handshakes := one.Predict(nodes).Holders.Handshake.Times(clients(w))
+func split(w Spec, nodes int) (setup int, rest cost.Count) {
+	handshakes := w.holding().Handshake.Times(nodes * w.allClients())
 	return handshakes.Received, w.Predict(nodes).Total().Minus(handshakes)
 }
 
-// clients returns the number of clients that connect.
-func clients(w cost.Workload) int {
-	if w.ShortLived {
-		return w.Jobs + w.Contenders()*w.OtherHosts()
+// Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".
+func Describe(sample Spec) string {
+	phrase := fmt.Sprintf("%s of %v (%d contended)", countJobs(sample.Jobs), sample.Duration, sample.Contenders())
+
+	var calls []string
+	if sample.Tick > 0 {
+		calls = append(calls, fmt.Sprintf("%d idle ticks", sample.idleTicks(holder)+sample.idleTicks(contender)))
 	}
-	return 1 + min(w.Contenders(), 1)*w.OtherHosts()
+	if sample.Ping > 0 {
+		calls = append(calls, fmt.Sprintf("%d calls of Ping", sample.pings()*(1+sample.OtherHosts())))
+	}
+	if len(calls) > 0 {
+		phrase += " with " + strings.Join(calls, " and ")
+	}
+	return phrase
 }
 
-// Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".
-func Describe(sample cost.Workload) string {
-	noun := "jobs"
-	if sample.Jobs == 1 {
-		noun = "job"
+func countJobs(n int) string {
+	if n == 1 {
+		return "1 job"
 	}
-	return fmt.Sprintf("%d %s of %v (%d contended)", sample.Jobs, noun, sample.Duration, sample.Contenders())
+	return fmt.Sprintf("%d jobs", n)
 }
 
 // Method describes how the sample is run.
-func (c *Config) Method(sample cost.Workload) string {
+func (c *Config) Method(sample Spec) string {
 	how := "simulated time on embedded nodes without latency"
 	switch {
 	case c.Servers != nil:
@@ -142,8 +189,8 @@ func (c *Config) Method(sample cost.Workload) string {
 	case c.RealTime:
 		how = "real time on local Redis servers"
 	}
-	return fmt.Sprintf("The real client ran %s in %v of %s.", Describe(sample), Length(sample).Round(100*time.Millisecond), how)
+	return fmt.Sprintf("The real client ran %s in %v of %s.", Describe(sample), sample.Length().Round(100*time.Millisecond), how)
 }
 
 // Reduced reports whether [Config.SteadyState] must scale the sample's result.
-func (c *Config) Reduced(sample cost.Workload) bool { return sample != c.steady() }
+func (c *Config) Reduced(sample Spec) bool { return sample != c.steady() }

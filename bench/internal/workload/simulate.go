@@ -17,7 +17,6 @@ import (
 
 	"github.com/quorumlock/redlock/internal/testbed/reexec"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
-	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 const simulatorRole = "workload-simulator"
@@ -26,13 +25,13 @@ const simulatorRole = "workload-simulator"
 const keyPrefix = "redlock-bench:"
 
 type simulation struct {
-	Workload cost.Workload
+	Workload Spec
 	Nodes    int
 }
 
 // Simulate runs w on embedded nodes in simulated time. It uses a child process, because
 // simulated time needs testing.Main, which exits.
-func Simulate(ctx context.Context, w cost.Workload, nodes int) (result Result, err error) {
+func Simulate(ctx context.Context, w Spec, nodes int) (result Result, err error) {
 	argument, err := json.Marshal(simulation{w, nodes})
 	if err != nil {
 		return result, err

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/redis/nodelist"
-	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
 // urlsEnv is the environment variable for the URLs. It keeps passwords off the command line, which
@@ -47,9 +46,9 @@ func parseURLs(list string) (servers []*redis.Options, err error) {
 }
 
 // Announce describes what running the sample sends to the user's servers.
-func (c *Config) Announce(out io.Writer, sample cost.Workload) {
+func (c *Config) Announce(out io.Writer, sample Spec) {
 	fmt.Fprintf(out, "%v\n\nThis run takes about %v, and uses these Redis servers:\n",
-		c, max(Length(sample)*time.Duration(len(c.Masters)), time.Second).Round(time.Second))
+		c, max(sample.Length()*time.Duration(len(c.Masters)), time.Second).Round(time.Second))
 	for i, s := range c.Servers[:slices.Max(c.Masters)] {
 		fmt.Fprintf(out, "  node %d  %s, database %d\n", i+1, s.Addr, s.DB)
 	}
@@ -59,7 +58,7 @@ func (c *Config) Announce(out io.Writer, sample cost.Workload) {
 	for _, nodes := range c.Masters {
 		p := sample.Predict(nodes)
 		a, b := p.Holders, p.Contenders
-		fmt.Fprintf(out, row, nodes, clients(sample), a.Handshake.Plus(b.Handshake).Received, a.Ping.Plus(b.Ping).Received,
+		fmt.Fprintf(out, row, nodes, sample.allClients(), a.Handshake.Plus(b.Handshake).Received, a.Ping.Plus(b.Ping).Received,
 			a.Acquire.Plus(b.Acquire).Received, a.Extend.Received, a.Release.Plus(b.Release).Received, b.Wait.Received,
 			p.Total().Received, p.Total().Executed)
 	}
