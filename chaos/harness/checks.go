@@ -171,6 +171,11 @@ func (c *checker) expiry() check.Outcome {
 	}
 
 	o := expiry.is(work.Expiry.Status, work.Expiry.Detail)
+	if work.FreeWait != (history.Span{}) && c.excusedExplanation == nil {
+		wait := explain.Wait{Span: work.FreeWait, Limit: c.scenario.Recovery, Recovery: c.scenario.Recovery}
+		wait.Summary = "Client 1 did not get the free lock within " + humanize.Length(wait.Limit) + "."
+		c.excusedExplanation = wait.Explain(c.Intervals, c.transcript).Explanation
+	}
 	if work.ExpiryWait == (history.Span{}) {
 		return o
 	}
@@ -258,6 +263,7 @@ func (c *checker) activity(advice string) check.Outcome {
 	if len(c.UnusedNodes) == c.Nodes {
 		notes = append(notes, "the lock never connected to the nodes that it was given")
 	}
+	notes = append(notes, check.Harmless(c.History, c.checksValidity() && c.claims != nil)...)
 	notes = append(notes, check.Honesty(&history.History{Header: c.Header, Events: c.Events[max(start, 0):end]}, floors)...)
 	status := check.Inconclusive
 	if len(notes) == 0 {

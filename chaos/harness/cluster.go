@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/driver"
@@ -25,6 +26,7 @@ type Cluster struct {
 	setup    cluster.Setup
 	backend  backend
 	gaps     gaps
+	settings atomic.Pointer[settings] // never nil; replaced when a client connects
 
 	mu       sync.Mutex
 	injected []*plan.Step // guarded by mu: faults from Inject; Nodes is nil once healed
@@ -53,9 +55,11 @@ func start(config Config, newBackend backendFunc) (*Cluster, error) {
 	began := sync.OnceValue(time.Now) // first called when the nodes are up
 	log := history.NewRecorder(func() time.Duration { return time.Since(began()) })
 	c := &Cluster{scenario: &s}
+	c.settings.Store(&settings{})
 	c.setup = cluster.Setup{Plan: p, Seed: config.Seed, Log: log, Plain: true, Gaps: &c.gaps}
 	if config.Backend == "urls" {
 		p.KeyPrefix = cluster.NewKeyPrefix()
+		p.NodeTimeout = s.Redlock.NodeTimeout // the backend refuses a server that is slower
 	}
 	nodes, err := newBackend(c.setup)
 	if err != nil {

@@ -63,9 +63,8 @@ func newClient(ctx context.Context, nodes []driver.Node, o redlock.Options) (*re
 		return redlock.New(servers, &o)
 	}
 	conn.isRedlock = true
-	s := &conn.scenario.Redlock
-	o.NodeTimeout, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), s.Fencing || o.Fencing
-	o.RestartGuard, o.LossGuard = cmp.Or(s.RestartGuard, o.RestartGuard), cmp.Or(s.LossGuard, o.LossGuard)
+	o = conn.scenario.Redlock.override(o)
+	conn.settings.Store(new(settingsOf(&o, conn.scenario.Nodes)))
 	o.Owner, o.KeyPrefix = history.Owner(conn.client), conn.setup.Plan.KeyPrefix
 	if o.Fencing && o.KeyPrefix != "" { // only the "urls" backend has a key prefix
 		return nil, errFencingOnURLs
@@ -136,17 +135,11 @@ func Command(line string) driver.Driver {
 }
 
 // environment returns the run's options as variables for the redlock command.
-func (c *connection) environment() (env []string) {
-	add := func(isSet bool, variable string) {
-		if isSet {
-			env = append(env, variable)
-		}
+func (c *connection) environment() []string {
+	c.settings.Store(&settings{RedlockOptions: c.scenario.Redlock})
+	env := c.scenario.Redlock.environment()
+	if prefix := c.setup.Plan.KeyPrefix; prefix != "" {
+		env = append(env, "REDLOCK_PREFIX="+prefix)
 	}
-	s, prefix := &c.scenario.Redlock, c.setup.Plan.KeyPrefix
-	add(prefix != "", "REDLOCK_PREFIX="+prefix)
-	add(s.NodeTimeout != 0, "REDLOCK_NODE_TIMEOUT="+s.NodeTimeout.String())
-	add(s.RestartGuard != 0, "REDLOCK_RESTART_GUARD="+s.RestartGuard.String())
-	add(s.LossGuard != 0, "REDLOCK_LOSS_GUARD="+s.LossGuard.String())
-	add(s.Fencing, "REDLOCK_FENCING=true")
 	return env
 }

@@ -36,6 +36,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/anylock/explain"
 	"github.com/quorumlock/redlock/chaos/internal/anylock/workload"
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/engine/timeline"
 	"github.com/quorumlock/redlock/internal/testbed/proxy"
@@ -67,7 +69,8 @@ type Config struct {
 	// as its connection. The result says that the check was skipped.
 	SkipExpiry bool
 
-	// Log, if not nil, receives a note before the faults start if the lock is too slow for the TTL.
+	// Log, if not nil, receives a note before the faults start if the lock is too slow for the TTL, or
+	// if the run waits for the restart guard.
 	Log io.Writer
 }
 
@@ -140,6 +143,8 @@ func (c *Cluster) recordAndClose(ctx context.Context, config *Config) (*recordin
 
 	c.setup.Log.Add(history.Event{Kind: history.End})
 	rec.Events = c.setup.Log.Events()
+	rec.Servers = cluster.Servers(c.backend, c.scenario.Nodes)
+	report.Stamp(&rec.Header)
 	return rec, nil
 }
 
@@ -147,6 +152,7 @@ func (c *Cluster) recordAndClose(ctx context.Context, config *Config) (*recordin
 func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err error) {
 	work := c.workload(config.Driver)
 	work.SkipExpiry = config.SkipExpiry
+	work.WarmUp = func() time.Duration { return c.warmUp(config) }
 	work.RetryExtend = c.scenario.requires(requireHolds)
 	rec := &recording{transcript: &explain.Transcript{Now: c.setup.Log.Now, Redact: work.Redact}}
 	work.Blocked = func() { rec.transcript.Inspect(c.scenario.Nodes, c.backend.Read) }
@@ -173,6 +179,16 @@ func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err
 	return rec, err
 }
 
+// warmUp returns how much longer the restart guard keeps the new nodes from voting, and logs that.
+func (c *Cluster) warmUp(config *Config) time.Duration {
+	left := c.settings.Load().warmUp() - c.setup.Log.Now()
+	if left <= 0 || config.Backend == "urls" { // a user's servers have run for longer
+		return 0
+	}
+	config.log("Waiting %s, until the restart guard lets the new nodes vote.", humanize.Length(left))
+	return left
+}
+
 func (c *Cluster) workload(d driver.Driver) workload.Config {
 	return workload.Config{
 		Setup: c.setup, Cluster: c.backend, Recovery: c.scenario.Recovery, Passwords: c.passwords(),
@@ -183,12 +199,14 @@ func (c *Cluster) workload(d driver.Driver) workload.Config {
 
 func (c *Cluster) header(config *Config, longestStall time.Duration) history.Header {
 	p := c.setup.Plan
-	return history.Header{
+	h := history.Header{
 		Format: history.Format, Plan: p.Name, Class: p.Class, Expect: c.scenario.Expect, Lock: cmp.Or(config.Name, "custom driver"),
 		Backend: cmp.Or(config.Backend, "embedded"), Seed: config.Seed, Nodes: p.Nodes, Quorum: p.Quorum(), Clients: p.Clients,
-		Length: p.Length, MaxTTL: p.MaxTTL(), Drift: p.ClientDrift().Factor, Faults: p.Faults(), Forget: p.Forgetful(),
-		Timeout: minStall, Noise: longestStall, LossWindow: p.LossWindow(), MinDelay: p.MinDelay(), UnusedNodes: c.unusedNodes(),
+		Length: p.Length, MinTTL: p.MinTTL(), MaxTTL: p.MaxTTL(), Drift: p.ClientDrift().Factor, Faults: p.Faults(), Forget: p.Forgetful(),
+		Noise: longestStall, LossWindow: p.LossWindow(), MinDelay: p.MinDelay(), UnusedNodes: c.unusedNodes(),
 	}
+	c.settings.Load().record(&h)
+	return h
 }
 
 // Test calls [Run], logs the result, and fails the test unless the verdict is [Pass]. By default the

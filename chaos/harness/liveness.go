@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
-// required runs the checks that the scenario requires.
+// required runs the checks that only some scenarios have.
 func (c *checker) required() (outcomes []check.Outcome) {
 	if c.scenario.requires(requireGrants) {
 		outcomes = append(outcomes, c.availability())
@@ -21,7 +21,7 @@ func (c *checker) required() (outcomes []check.Outcome) {
 	if c.scenario.requires(requireHolds) {
 		outcomes = append(outcomes, c.retention())
 	}
-	if c.scenario.requires(requireValidity) {
+	if c.checksValidity() {
 		outcomes = append(outcomes, c.validity())
 	}
 	return outcomes

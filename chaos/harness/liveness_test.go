@@ -187,12 +187,12 @@ func TestTheHarnessRetriesAFailedExtensionOftenIfItRequiresHolds(t *testing.T) {
 }
 
 func TestRetentionIsInconclusiveIfNoFaultThreatenedAHolder(t *testing.T) {
-	for _, fault := range []harness.Fault{{Name: "kill", For: 100 * ms, Nodes: "all"}, {Name: "crash-client"}} {
+	for _, fault := range []harness.Fault{{Name: "reset", For: 100 * ms, Nodes: "all"}, {Name: "crash-client"}} {
 		s := short(fault)
 		s.Require = "holds"
 		r := simulate(t, harness.Config{Scenario: s, Driver: flaws{latency: ms}.driver})
 		assert.Equal(t, harness.Inconclusive, r.Verdict, fault.Name)
-		assert.Contains(t, r.Reason, "no hold overlapped a fault", fault.Name)
+		assert.Contains(t, required(t, r).Detail, "no hold overlapped a fault", fault.Name)
 	}
 }
 

@@ -44,6 +44,8 @@ type Scenario struct {
 	// Duration is the time within which all faults end. The default is 10 s, or longer if the
 	// faults need it or if a TTL and four holds, each delayed by any loss guard, would not fit after
 	// the first fault. The run then waits for a grant and lets one lock expire.
+	//
+	// With a restart guard, the scenario starts only when the new nodes vote.
 	Duration time.Duration `json:"duration"`
 
 	// Recovery is the time within which a grant must follow the end of Duration, and the timeout
@@ -78,6 +80,8 @@ type Scenario struct {
 	// within the lock's node timeout, and Scale does not change it. A command skips this check.
 	// If the lock sends a longer TTL as a margin, up to twice the TTL plus 1 s, the check uses that TTL.
 	// The harness sees that TTL only if it is an argument of the Redis command.
+	// A scenario with a "clock-rate" fault has this check anyway, unless it expects a violation, but
+	// then needs no delayed call.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
@@ -94,15 +98,6 @@ type Scenario struct {
 
 	Redlock RedlockOptions `json:"redlock"`
 	Faults  []Fault        `json:"faults"`
-}
-
-// RedlockOptions are the options of the same names for [Redlock]. [Command] passes them in the
-// environment variables that the redlock command reads. Other drivers ignore them.
-type RedlockOptions struct {
-	NodeTimeout  time.Duration `json:"node_timeout"`
-	Fencing      bool          `json:"fencing"`
-	RestartGuard time.Duration `json:"restart_guard"`
-	LossGuard    time.Duration `json:"loss_guard"`
 }
 
 const (
@@ -154,6 +149,9 @@ func (s *Scenario) checkGiven(file *strictyaml.File) error {
 	var errs []error
 	if s.Faults == nil {
 		errs = append(errs, strictyaml.At("faults", errors.New(`the list is missing; write "faults: []" for a run without faults`)))
+	}
+	if s.Redlock.RetryFor == 0 && file.Has("redlock.retry_for") {
+		errs = append(errs, strictyaml.At("redlock.retry_for", errors.New("must not be zero; write -1s to turn the retries off")))
 	}
 	isZero := map[string]bool{
 		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
@@ -221,6 +219,7 @@ func (s *Scenario) check() error {
 		within("hold.min", s.Hold.Min, 0, s.Hold.Max, "hold.max"),
 		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
 		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL, "ttl"),
+		within("redlock.retry_for", s.Redlock.RetryFor, -time.Hour, time.Hour),
 		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour, "ttl"),
 		within("redlock.loss_guard", cmp.Or(s.Redlock.LossGuard, s.TTL), s.TTL, time.Hour, "ttl"),
 		lossGuard,
@@ -241,7 +240,7 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
 		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: think},
 		RestartGuard: s.Redlock.RestartGuard, LossGuard: s.Redlock.LossGuard, Fencing: s.Redlock.Fencing,
-		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
+		Floors:      history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
 	if err := strictyaml.Join(s.check(), schedule(s.Faults, p, seed)); err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func (s Scenario) WithTTL(ttl time.Duration) Scenario {
 		s.Duration, s.Faults = defaults.Duration, slices.Clone(s.Faults)
 		times := []*time.Duration{
 			&s.Hold.Min, &s.Hold.Max, &s.Duration, &s.Recovery,
-			&s.Redlock.NodeTimeout, &s.Redlock.RestartGuard, &s.Redlock.LossGuard,
+			&s.Redlock.NodeTimeout, &s.Redlock.RetryFor, &s.Redlock.RestartGuard, &s.Redlock.LossGuard,
 		}
 		for i := range s.Faults {
 			f := &s.Faults[i]

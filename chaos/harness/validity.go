@@ -26,6 +26,13 @@ func (s *Scenario) clockRate() float64 {
 	return rate
 }
 
+// checksValidity reports whether the run has the check "validity". Under a clock rate, that check finds
+// what an overlap would show only in a hold of almost a TTL.
+func (c *checker) checksValidity() bool {
+	hasClockRate := slices.Contains(c.Header.Faults, plan.ClockRate)
+	return c.scenario.requires(requireValidity) || hasClockRate && c.scenario.Expect != expectViolation
+}
+
 // validity checks that a library never claims its lock for longer than the keys can last.
 func (c *checker) validity() check.Outcome {
 	switch {
@@ -51,13 +58,18 @@ func (c *checker) validity() check.Outcome {
 	if call := c.undelayedCall(); call != "" {
 		return validity.is(check.Inconclusive, "no "+call+" succeeded while replies were delayed; the delay must fit within the lock's node timeout")
 	}
-	return validity.is(check.Passed, fmt.Sprintf("%s fit the keys' lifetime at a clock rate of %v", humanize.Plural(len(c.claims), "claim"), rate))
+
+	var margin check.Margin
+	for _, claim := range c.claims {
+		margin.Add(-claim.Excess())
+	}
+	return validity.is(check.Passed, fmt.Sprintf("%v, at a clock rate of %v", margin, rate))
 }
 
-// undelayedCall returns "acquisition" or "extension" if the scenario delays replies, but such calls
-// succeeded only at other times. Otherwise it returns "".
+// undelayedCall returns "acquisition" or "extension" if the scenario requires the validity and delays
+// replies, but such calls succeeded only at other times. Otherwise it returns "".
 func (c *checker) undelayedCall() string {
-	if !slices.Contains(c.plan.Faults(), plan.Slow) {
+	if !c.scenario.requires(requireValidity) || !slices.Contains(c.plan.Faults(), plan.Slow) {
 		return ""
 	}
 

@@ -141,7 +141,7 @@ func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
 		verdict harness.Verdict
 		reason  string
 	}{
-		{oneStep, "", harness.Pass, "no violation; the scenario breaks assumption A1 (clocks)"},
+		{oneStep, "", harness.Pass, "no violation, for this schedule only: the scenario breaks assumption A1 (clocks)"},
 		{oneStep, "violation", harness.Fail, "the expected violation did not occur; the scenario breaks assumption A1 (clocks)"},
 		{pause, "violation", harness.Pass, "as expected, an update was lost; the scenario breaks assumption A4 (holders)"},
 	} {
@@ -159,7 +159,7 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
 		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",
 
-		"rolling-restart-empty": "no violation; the scenario breaks assumption A2 (memory)",
+		"rolling-restart-empty": "no violation, for this schedule only: the scenario breaks assumption A2 (memory)",
 	}
 	for _, name := range scenarios.Names() {
 		t.Run(name, func(t *testing.T) {

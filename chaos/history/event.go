@@ -111,6 +111,11 @@ const (
 	// key replaces any earlier key. Fence is the fencing token in the node's reply, if any. Text
 	// tells an extension from a repair, as in Prolongs.
 	Kept Kind = "kept"
+	// Executed records that the node has answered a command that can set or renew Token's key. The
+	// event has the time at which the command was sent. Until is the latest true time at which
+	// that key can expire if the node's clock runs at the plan's highest rate. Only the real-time
+	// runs of plans record it, because they have no Kept events.
+	Executed Kind = "executed"
 	// Deleted records that the node deleted Token's key of Name on a request for the token By. If
 	// By differs from Token, the deletion is a violation.
 	Deleted Kind = "deleted"

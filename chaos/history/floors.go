@@ -18,6 +18,9 @@ type Floors struct {
 
 	// DuringFaults is how many locks must be granted while a fault is active.
 	DuringFaults int `json:"during_faults,omitempty"`
+
+	// MeetsHolds requires each fault to meet a hold that is long enough for the fault to break the lock.
+	MeetsHolds bool `json:"meets_holds,omitempty"`
 }
 
 // Work counts the extensions and repairs of held locks, and the reuse of recovered nodes.

@@ -7,4 +7,4 @@ duration: 10s
 min_grants: 2
 faults:
   - {fault: kill, at: 1s, for: 4s, nodes: 3-5}
-  - {fault: crash-client, at: 1500ms, clients: 1}
+  - {fault: crash-client, at: 2s, clients: 1}

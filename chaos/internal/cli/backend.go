@@ -112,7 +112,7 @@ func (b *backend) simulate(ctx context.Context, p *plan.Plan, seed uint64) (*his
 
 // probe returns a one-node cluster, to query which faults the backend supports.
 func (b *backend) probe() (cluster.Cluster, error) {
-	p := plan.Plan{Name: "probe", Nodes: 1}
+	p := plan.Plan{Name: "probe", Nodes: 1, NodeTimeout: time.Minute} // the run itself checks the latency
 	setup := cluster.Setup{Plan: &p, Log: history.NewRecorder(func() time.Duration { return 0 })}
 	return b.newCluster(setup)
 }

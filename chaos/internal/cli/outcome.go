@@ -24,10 +24,14 @@ type outcome struct {
 	advice string // what to do about an inconclusive run
 	report string // the report's path, or "" if none was written
 
+	evidence string // see [evidence]; meaningful only for phase 1a
+	isQuote  bool   // the reason is meant to be quoted, so the last line does not shorten it
+
 	cases []testCase // the results of the scenarios, if the mode has any
 }
 
-// line returns the last line of the output. It fits the terminal, except for the report's path.
+// line returns the last line of the output. It fits the terminal, except for a quote and the report's
+// path.
 func (o outcome) line() string {
 	word := check.ExitWord(o.status) + ": "
 	rest := ". Report: "
@@ -37,7 +41,12 @@ func (o outcome) line() string {
 	if o.advice != "" {
 		rest = "; " + o.advice + rest
 	}
-	return word + humanize.Shortened(humanize.Clean(o.reason), humanize.Columns-len(word)-len(rest)) + rest + o.report
+
+	reason := humanize.Clean(o.reason)
+	if !o.isQuote {
+		reason = humanize.Shortened(reason, humanize.Columns-len(word)-len(rest))
+	}
+	return word + reason + rest + o.report
 }
 
 // explanation returns the reason and the advice in full, for the report.

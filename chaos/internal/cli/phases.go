@@ -26,20 +26,35 @@ const aboutPhase2 = `Phase 2 deliberately breaks an assumption to validate the c
 // defaultMode runs the two phases that the introduction describes.
 type defaultMode struct {
 	*runner
-	clients  int
-	duration time.Duration
-	faults   []string // the faults to inject; empty means all that the backend supports
+	attack catalog.Attack // its Faults are those of -faults, which may be empty
 }
+
+// The range of -ttl in the default run.
+const minTTL, maxTTL = 100 * time.Millisecond, time.Hour
 
 // newDefaultMode returns the default run, or a soak test if it lasts for two rounds or more.
 func newDefaultMode(f *flags) (mode, error) {
+	attack := catalog.Attack{Nodes: f.nodes, Clients: f.clients, Length: f.duration, Faults: f.faults, TTL: f.ttl, NodeTimeout: f.nodeTimeout}
+	round := f.round
+	if !f.given["round"] {
+		round = attack.Scaled(round)
+	}
+	if !f.given["duration"] {
+		attack.Length = attack.Scaled(attack.Length)
+	}
+
+	shortestRun, shortestRound := attack.Scaled(5*time.Second), attack.Scaled(10*time.Second)
 	switch {
+	case f.given["ttl"] && (f.ttl < minTTL || f.ttl > maxTTL):
+		return nil, fmt.Errorf("-ttl %v, want %v to %v", f.ttl, minTTL, maxTTL)
+	case 2*f.nodeTimeout > attack.MinTTL():
+		return nil, fmt.Errorf("-node-timeout %v needs a -ttl of %v or more", f.nodeTimeout, 2*f.nodeTimeout)
 	case f.clients < 2 || f.clients > 20:
 		return nil, fmt.Errorf("-clients %d, want 2 to 20", f.clients)
-	case f.duration < 5*time.Second:
-		return nil, fmt.Errorf("-duration %v, want 5 s or more", f.duration)
-	case f.round < 10*time.Second:
-		return nil, fmt.Errorf("-round %v, want 10 s or more", f.round)
+	case attack.Length < shortestRun:
+		return nil, fmt.Errorf("-duration %v, want %s or more for this TTL", attack.Length, humanize.Length(shortestRun))
+	case round < shortestRound:
+		return nil, fmt.Errorf("-round %v, want %s or more for this TTL", round, humanize.Length(shortestRound))
 	}
 	for _, name := range f.faults {
 		switch fault, ok := plan.Find(name); {
@@ -49,8 +64,9 @@ func newDefaultMode(f *flags) (mode, error) {
 			return nil, fmt.Errorf("-faults %s: not part of the default run; plans that use it: %s", name, strings.Join(plansWith(name), ", "))
 		}
 	}
-	m := defaultMode{f.runner, f.clients, f.duration, f.faults}
-	if rounds := int(f.duration / f.round); rounds >= 2 {
+
+	m := defaultMode{f.runner, attack}
+	if rounds := int(attack.Length / round); rounds >= 2 {
 		return &soakMode{defaultMode: m, rounds: rounds}, nil
 	}
 	return m, nil
@@ -101,15 +117,47 @@ func (m defaultMode) run(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	attack, broken := catalog.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.unsafePlan(can)
+	attack, broken := m.attackPlan(m.seed, m.attack.Length, can), m.unsafePlan(can)
+	if fault := m.omittedFault(&attack); fault != "" {
+		return outcome{}, fmt.Errorf("-duration %v leaves no time for the fault %s; raise it", m.attack.Length, fault)
+	}
+
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
 	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
 		return outcome{}, err
 	}
+	m.say("This run takes about %s.", humanize.Length(usualLength(&attack)))
 	fmt.Fprint(m.out, introduction, aboutPhase2)
 	fmt.Fprintf(m.out, "\n== Phase 1a: %v of faults on %d %s nodes with %d clients, seed %d\n",
-		m.duration, m.nodes, m.backend.name, m.clients, m.seed)
+		attack.Length.Round(time.Second), m.nodes, m.backend.name, attack.Clients, m.seed)
 	return m.runPhases(ctx, &attack, &broken)
+}
+
+// attackPlan returns the plan of phase 1a. Without -faults, it has the faults that the backend supports.
+func (m defaultMode) attackPlan(seed uint64, length time.Duration, can func(string) bool) plan.Plan {
+	attack := m.attack
+	attack.Length = length
+	if len(attack.Faults) == 0 {
+		attack.Faults = slices.DeleteFunc(catalog.AttackFaults(), func(fault string) bool { return !can(fault) })
+	}
+	return attack.Plan(seed)
+}
+
+// omittedFault returns a fault of -faults for which the plan is too short, or "".
+func (m defaultMode) omittedFault(p *plan.Plan) string {
+	for _, fault := range m.attack.Faults {
+		if !slices.Contains(p.Faults(), fault) {
+			return fault
+		}
+	}
+	return ""
+}
+
+// usualLength returns about how long the default run takes. After the faults, the clients finish their
+// holds, and the last keys expire.
+func usualLength(attack *plan.Plan) time.Duration {
+	const otherPhases = 15 * time.Second
+	return (attack.Length + 4*attack.MaxTTL() + otherPhases).Round(5 * time.Second)
 }
 
 // supportedFaults returns a function that reports whether the backend supports a fault. It returns
@@ -119,7 +167,7 @@ func (m defaultMode) supportedFaults() (can func(fault string) bool, err error) 
 	if err != nil {
 		return nil, err
 	}
-	for _, fault := range m.faults {
+	for _, fault := range m.attack.Faults {
 		if err := c.Can(fault); err != nil {
 			return nil, errors.Join(fmt.Errorf("-faults: %w", err), c.Close())
 		}
@@ -151,7 +199,7 @@ func (m defaultMode) runPhases(ctx context.Context, attack, broken *plan.Plan) (
 		if second, err = m.runPlan(ctx, broken, m.seed, m.folder+"/"+broken.Name); err != nil {
 			return outcome{report: m.folder}, err
 		}
-		o.reason = "no violation in phase 1, and the checker detected the one forced in phase 2"
+		o.reason, o.isQuote = first.evidence, true
 	} else {
 		m.say("\nPhase 2 was skipped because phase 1 did not pass.")
 	}
@@ -160,8 +208,8 @@ func (m defaultMode) runPhases(ctx context.Context, attack, broken *plan.Plan) (
 	folder := func(phase outcome) string { return strings.TrimPrefix(phase.report, m.folder+"/") }
 	return o, report.WriteIndex(m.folder, o.status, o.explanation(), []report.Section{
 		{Title: "Phase 1a: faults that keep the assumptions", Folder: folder(first)},
-		{Title: "Phase 1b: long round trips, in simulated time", Folder: folder(rtt)},
-		{Title: "Phase 2: an assumption broken on purpose, to validate the checker", Folder: folder(second)},
+		{Title: "Phase 1b: long round trips, in simulated time", Folder: folder(rtt), Auxiliary: true},
+		{Title: "Phase 2: an assumption broken on purpose, to validate the checker", Folder: folder(second), Auxiliary: true},
 	})
 }
 

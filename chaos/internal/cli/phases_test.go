@@ -6,12 +6,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/assumptions"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/internal/testbed/soak"
@@ -43,7 +46,7 @@ func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 	require.Contains(t, out, "Plan high-rtt, seed 1 (assumptions hold): no violation")
 	require.Contains(t, out, "Plan clock-jump, seed 1 (assumption broken): expected violation\n")
 	require.Contains(t, out, "skewed clock")
-	require.Contains(t, out, "PASS: no violation in phase 1, and the checker detected the one forced in phase 2")
+	require.Regexp(t, `PASS: on 5 nodes .* every validity ended at least .* before its keys expired`, out)
 	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)
 	require.Equal(t, "clock-jump", summary(t, filepath.Join(folder, "clock-jump")).Plan)
 	requireAcquisitionMetrics(t, out)
@@ -71,4 +74,47 @@ func TestTheDefaultRunFindsNoFalseOutageAtHighRTT(t *testing.T) {
 	require.Contains(t, out.String(), "up to 45ms")
 	require.Equal(t, "high-rtt", summary(t, filepath.Join(folder, "high-rtt")).Plan)
 	require.Equal(t, exitPass, o.status, out.String())
+}
+
+// defaultPlan returns the plan of phase 1a for a command line.
+func defaultPlan(t *testing.T, args ...string) plan.Plan {
+	t.Helper()
+	_, selected, err := parseMode(args...)
+	require.NoError(t, err)
+	m, ok := selected.(defaultMode)
+	require.True(t, ok, "%T", selected)
+	return m.attackPlan(1, m.attack.Length, func(string) bool { return true })
+}
+
+func TestTheDefaultRunKeepsEveryClockAtTheEdgeOfTheDriftAllowance(t *testing.T) {
+	p := defaultPlan(t, "-nodes", "3", "-faults", "kill,clock-rate")
+	require.Empty(t, assumptions.Broken(&p))
+
+	i := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Fault == plan.ClockRate })
+	require.Equal(t, []int{1, 2, 3}, p.Steps[i].Nodes)
+	require.InDelta(t, 1.01, p.Steps[i].Rate, 1e-9)
+	require.Greater(t, p.Steps[i].For, p.Length*9/10)
+}
+
+func TestTheTTLScalesTheDefaultRunUnlessADurationIsGiven(t *testing.T) {
+	p := defaultPlan(t, "-ttl", "30s", "-node-timeout", "20ms")
+	require.Equal(t, []time.Duration{30 * time.Second}, p.TTLs)
+	require.Equal(t, 20*time.Millisecond, p.ClientTimeout())
+	require.Equal(t, 500*time.Second, p.Length)
+	require.Empty(t, assumptions.Broken(&p))
+
+	require.Equal(t, 3*time.Minute, defaultPlan(t, "-ttl", "30s", "-duration", "3m").Length)
+}
+
+func TestTheDefaultRunPassesWithAnyTTLAndEndsWithItsEvidence(t *testing.T) {
+	t.Parallel()
+	for ttl, length := range map[string]string{"100 ms": "5s", "30 s": "200s"} {
+		p := defaultPlan(t, "-nodes", "3", "-faults", "kill,clock-rate", "-ttl", ttl, "-node-timeout", "20ms", "-duration", length)
+		r := runner{console: console{io.Discard, io.Discard}, backend: backend{name: "sim"}}
+		o, err := r.runPlan(t.Context(), &p, 1, t.TempDir())
+		require.NoError(t, err)
+		require.Equal(t, exitPass, o.status, o.reason)
+		require.Regexp(t, `^on 3 nodes \(.+\), with a TTL of `+ttl+` and a node timeout of 20 ms, none of \d+ grants overlapped `+
+			`despite \d+ faults \(kill\) and clocks that ran 1% fast, and every validity ended at least [\d.]+ ms before its keys expired \(seed 1\)$`, o.evidence)
+	}
 }

@@ -50,7 +50,11 @@ func (m replayMode) run(ctx context.Context) (outcome, error) {
 	}
 	m.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assumptions.Describe(strings.Split(p.Breaks, ", ")))
 	o, err := m.runPlan(ctx, p, seed, path)
-	o.reason = strings.Replace(o.reason, " (plan ", " with "+p.Breaks+" broken (plan ", 1)
+	condition := " with " + p.Breaks + " broken"
+	if o.status == exitPass {
+		condition += ", in this schedule only"
+	}
+	o.reason = strings.Replace(o.reason, " (plan ", condition+" (plan ", 1)
 	return o, err
 }
 

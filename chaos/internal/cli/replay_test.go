@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -49,9 +50,9 @@ func TestAPlanWhoseFaultHadNoEffectIsInconclusive(t *testing.T) {
 
 func TestAWaiterWhoseRequestsAreLostIsNotBlamed(t *testing.T) {
 	t.Parallel()
-	status, out, _ := replay(t, planFile(t, `{"nodes": 3, "network": {"drop_request": 0.9}}`))
+	status, out, folder := replay(t, planFile(t, `{"nodes": 3, "network": {"drop_request": 0.9}}`))
 	require.Equal(t, exitPass, status, out)
-	assert.Regexp(t, `(?s)skipped \(the network loses[^)]*\):[^(]*waiter\s+wake-ups`, out)
+	assert.Regexp(t, `\{waiter wake-ups skipped the network loses`, fmt.Sprint(summary(t, folder).Checks))
 }
 
 func TestFlagsThatAReplayCannotApplyAreRefused(t *testing.T) {
@@ -76,7 +77,7 @@ func TestAPlanThatBreaksAnAssumptionGetsAVerdictOnWhatHappened(t *testing.T) {
 		status int
 		want   string
 	}{
-		{start + oneNode, exitPass, " grants with A1 broken (plan mine, seed 1)"},
+		{start + oneNode, exitPass, " grants with A1 broken, in this schedule only (plan mine, seed 1)"},
 		{start + longHold + allNodes, exitFail, "FAIL: two clients held the same lock with A1 broken"},
 	} {
 		status, out, folder := replay(t, planFile(t, test.text))

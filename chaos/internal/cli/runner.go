@@ -57,7 +57,7 @@ func (r *runner) runPlan(ctx context.Context, p *plan.Plan, seed uint64, path st
 	}
 	judged, rates := judge(h, p)
 	o := resultOf(h, &judged).outcome()
-	o.report = path
+	o.report, o.evidence = path, evidence(&h.Header, &judged.Stats)
 	run := r.reported(h, &judged, o)
 	run.Pace = pace(rates)
 	summary, err := folder.Write(run, timeline.Write)
@@ -102,8 +102,9 @@ func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 	}
 }
 
-// reported returns the data from which the run's report is written.
+// reported stamps the history, and returns the data from which the run's report is written.
 func (r *runner) reported(h *history.History, judged *check.Report, o outcome) report.Run {
+	report.Stamp(&h.Header)
 	return report.Run{
 		History: h, Marks: report.Marks(judged.Findings), Verdict: string(judged.Verdict),
 		Exit: o.status, Reason: o.explanation(), Checks: judged.Checks,

@@ -62,6 +62,8 @@ func newScenarioMode(f *flags) (mode, error) {
 		return nil, errors.New("-nodes, -clients, -duration and -ttl must not be zero")
 	case f.given["command"] && f.given["driver"]:
 		return nil, errors.New("-command and -driver are mutually exclusive")
+	case f.given["driver"] && f.given["node-timeout"]:
+		return nil, errors.New("-node-timeout does not apply to -driver; set the timeout in the driver")
 	case f.given["driver"] && strings.TrimSpace(f.driver) == "":
 		return nil, errors.New("-driver is empty")
 	case f.given["parallel"] && f.parallel < 1:
@@ -123,6 +125,9 @@ func (m *scenarioMode) add(file string) error {
 	// -ttl never shortens a TTL that a shipped scenario sets, because its recovery time would shrink too.
 	if m.given["ttl"] && (isFile(file) || m.ttl > s.TTL) {
 		s = s.WithTTL(m.ttlFor(file, s))
+	}
+	if m.given["node-timeout"] {
+		s.Redlock.NodeTimeout = m.nodeTimeout
 	}
 	if m.given["nodes"] {
 		if s.Require != "" && m.nodes != s.Nodes && !isFile(file) {
@@ -197,10 +202,10 @@ func describeStep(s *plan.Step) string {
 		parts[0] += " for " + s.For.String()
 	}
 	if len(s.Nodes) > 0 {
-		parts = append(parts, "nodes "+humanize.Numbers(slices.Sorted(slices.Values(s.Nodes))))
+		parts = append(parts, humanize.Numbered("node", s.Nodes))
 	}
 	if len(s.Clients) > 0 {
-		parts = append(parts, "clients "+humanize.Numbers(slices.Sorted(slices.Values(s.Clients))))
+		parts = append(parts, humanize.Numbered("client", s.Clients))
 	} else if s.IfHeld {
 		parts = append(parts, "the holder")
 	}

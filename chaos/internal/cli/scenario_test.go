@@ -162,7 +162,7 @@ func TestAScenarioIsReadBeforeTheServersAreConfirmed(t *testing.T) {
 func TestCheckPrintsAScenarioThatLoadsAgain(t *testing.T) {
 	status, out := chaos(t, "-scenario", "partition", "-check", "-ttl", "4 seconds")
 	require.Equal(t, exitPass, status, out)
-	require.Contains(t, out, "# With seed 1, at 2s: partition for 4s, nodes 1 and 2, clients 1\n")
+	require.Contains(t, out, "# With seed 1, at 2s: partition for 4s, nodes 1 and 2, client 1\n")
 	require.Contains(t, out, "breaks no assumption")
 	status, again := chaos(t, "-scenario", scenarioFile(t, out), "-check")
 	require.Equal(t, exitPass, status, again)

@@ -12,7 +12,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/engine/timeline"
-	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic"
 )
 
@@ -49,19 +48,23 @@ func (m *soakMode) run(ctx context.Context) (outcome, error) {
 	}
 	planOf := func(number int) plan.Plan {
 		// Recovery and cleanup follow the faults and are part of the round.
-		const rest = 6 * time.Second
-		length := max(m.duration/time.Duration(m.rounds)-rest, 4*time.Second)
-		p := catalog.Attack(m.seed+uint64(number-1), m.nodes, m.clients, length, m.faults, can)
+		rest := m.attack.Scaled(6 * time.Second)
+		length := max(m.attack.Length/time.Duration(m.rounds)-rest, m.attack.Scaled(4*time.Second))
+		p := m.attackPlan(m.seed+uint64(number-1), length, can)
 		p.Name = "soak"
 		return p
 	}
 	first := planOf(1)
+	if fault := m.omittedFault(&first); fault != "" {
+		return outcome{}, fmt.Errorf("-round leaves no time for the fault %s; raise it", fault)
+	}
+
 	setup := m.backend.setup(&first, m.seed)
 	c, err := m.backend.newCluster(setup)
 	if err != nil {
 		return outcome{}, err
 	}
-	m.say("Soak test: %v of faults in %d rounds on %d %s nodes with %d clients, seed %d.", m.duration, m.rounds, m.nodes, m.backend.name, m.clients, m.seed)
+	m.say("Soak test: %v of faults in %d rounds on %d %s nodes with %d clients, seed %d.", m.attack.Length, m.rounds, m.nodes, m.backend.name, m.attack.Clients, m.seed)
 	m.say("All assumptions hold. Each round is checked for violations and for memory and goroutine leaks.")
 	m.begin(&first)
 	stop := m.showProgress(func() report.Status { return m.status(setup.Log) })
@@ -116,6 +119,11 @@ func (m *soakMode) judge(r traffic.Round) error {
 	}
 	if m.worst.status == exitPass || severity(o.status) > severity(m.worst.status) {
 		run.Exit, run.Reason = o.status, fmt.Sprintf("round %d of a soak test: %s", r.Number, o.explanation())
+		if o.status == exitPass {
+			run.Reason = fmt.Sprintf("no violation up to round %d of a soak test of %d rounds", r.Number, m.rounds)
+		}
+		run.Description = fmt.Sprintf("This page shows round %d of %d. The whole soak test has seed %d and takes %v; %s has every round.",
+			r.Number, m.rounds, m.seed, m.attack.Length, report.RoundsFile)
 		run.Checks = append(run.Checks, growth)
 		if _, err := m.report.Write(run, timeline.Write); err != nil {
 			return err
@@ -162,7 +170,7 @@ func (m *soakMode) status(log *history.Recorder) report.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	status := statusOf(log, m.plan)
-	status.Total = int(m.duration.Seconds())
+	status.Total = int(m.attack.Length.Seconds())
 	status.Overlaps, status.Unchecked = m.sum.Overlaps(), false
 	status.Now = history.CurrentUse()
 	return status
@@ -175,7 +183,7 @@ func (m *soakMode) conclude() (outcome, error) {
 	}
 	m.say("The report's %s has one line per round.", report.RoundsFile)
 	if m.worst.status == exitPass {
-		m.worst.reason = fmt.Sprintf("no violation in a soak test of %v (seed %d)", m.duration, m.seed)
+		m.worst.reason = fmt.Sprintf("no violation in a soak test of %v (seed %d)", m.attack.Length, m.seed)
 	} else {
 		m.say("%s", m.why)
 	}

@@ -95,10 +95,4 @@ func (c *command) uncheckedEffect(acquisition *command) string {
 
 func (c *command) isPlainSet() bool { return c.name == "SET" && !c.isSetNX() }
 
-// nodeList formats distinct nodes in any order: "node 1", "nodes 1 and 2", or "nodes 1-5".
-func nodeList(nodes []int) string {
-	if len(nodes) == 1 {
-		return fmt.Sprint("node ", nodes[0])
-	}
-	return "nodes " + humanize.Numbers(slices.Sorted(slices.Values(nodes)))
-}
+func nodeList(nodes []int) string { return humanize.Numbered("node", nodes) }

@@ -22,15 +22,15 @@ const errorClass = "error"
 // A client is one Locker, from its connection until it crashes or the run ends.
 type client struct {
 	*run
-	number   int
-	locker   driver.Locker
-	command  *Command // the same value as locker if it is a Command, or else nil
-	output   *output  // of the client's processes, including those before a crash
-	ctx      context.Context
-	cancel   context.CancelFunc
-	close    func()        // closes the locker once
-	halfTime atomic.Int64  // the middle of the current hold on the log's clock, or 0
-	fastest  time.Duration // the shortest successful acquisition
+	number  int
+	locker  driver.Locker
+	command *Command // the same value as locker if it is a Command, or else nil
+	output  *output  // of the client's processes, including those before a crash
+	ctx     context.Context
+	cancel  context.CancelFunc
+	close   func()                       // closes the locker once
+	planned atomic.Pointer[history.Span] // the planned span of the current hold, or nil
+	fastest time.Duration                // the shortest successful acquisition
 
 	mu      sync.Mutex
 	crashed bool          // a crashed client records nothing; guarded by mu

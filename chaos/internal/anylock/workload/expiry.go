@@ -22,7 +22,9 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	one, other := r.clients[0].Load(), r.clients[1].Load()
 	_ = inject.Sleep(ctx, poll) // separates this test from the earlier holds
 	var first, second *hold
+	start := r.Log.Now()
 	if !r.until(ctx, r.Recovery, func() bool { first = one.try(r.Recovery); return first != nil }) {
+		r.result.FreeWait = history.Span{From: start, To: r.Log.Now()}
 		return check.Inconclusive, "client 1 did not get the free lock after the faults"
 	}
 	if first.job != nil {

@@ -94,13 +94,13 @@ func (h *hold) check() (valid bool) {
 func (h *hold) use(length time.Duration, extendEarly bool) {
 	start := h.Log.Now() // a slow driver takes a while to report the validity of a grant
 	h.lastGrant.Store(int64(h.since))
-	h.halfTime.Store(int64(start + length/2))
+	h.planned.Store(&history.Span{From: start, To: start + length})
 	if h.job != nil {
 		h.watch(start + length)
 	} else {
 		h.update(start+length, extendEarly)
 	}
-	h.halfTime.Store(0)
+	h.planned.Store(nil)
 	h.release()
 }
 

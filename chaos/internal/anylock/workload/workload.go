@@ -42,6 +42,10 @@ type Config struct {
 	// lock is then the fault of the library, and not of the workload.
 	RetryExtend bool
 
+	// WarmUp returns how much longer the nodes will not vote. Run requires it, and calls it once the
+	// clients have connected.
+	WarmUp func() time.Duration
+
 	// Blocked is called periodically while nobody gets the lock. Run requires it.
 	Blocked func()
 
@@ -64,7 +68,7 @@ type run struct {
 	store *cluster.Store
 	fail  context.CancelCauseFunc
 
-	faultsEnd time.Duration // the planned end of the faults on the log's clock; set before the workers start
+	faultsEnd time.Duration // the planned end of the faults on the log's clock; set before the first fault
 
 	clients   []atomic.Pointer[client] // indexed by client number - 1; a crash replaces the client
 	replace   chan struct{}            // a semaphore, held while a client is being replaced
@@ -85,6 +89,7 @@ type Result struct {
 	Expiry      check.Outcome // the outcome of the expiry test; Name is empty
 	ExpiryStart time.Duration // when the expiry test began, or was skipped
 	ExpiryWait  history.Span  // the end of the wait for a lock that did not expire
+	FreeWait    history.Span  // the wait of client 1 for the free lock, if it did not get the lock
 	IsCommand   bool          // the holders were commands, which report no validity
 	IsProcess   bool          // the clients were processes that speak the line protocol
 	TooSlow     bool          // the TTL was too short for the expiry test
@@ -97,8 +102,8 @@ type Result struct {
 	HasFineValidity bool
 }
 
-// Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
-// and lets one lock expire.
+// Run waits until the nodes vote, and injects the plan's faults while the clients contend. It then
+// waits for a grant after the last fault, and lets one lock expire.
 func Run(ctx context.Context, config Config) (Result, error) {
 	r, err := withClients(ctx, config, (*run).run)
 	if err != nil {
@@ -143,14 +148,21 @@ func withClients(ctx context.Context, config Config, f func(*run, context.Contex
 }
 
 func (r *run) run(ctx context.Context) error {
-	r.faultsEnd = r.Log.Now() + r.Plan.Length
+	warmUp := r.WarmUp()
+	if err := inject.Sleep(ctx, warmUp); err != nil {
+		return err
+	}
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
 	r.closers.Go(func() { r.watchGrants(ctx) })
 
+	if warmUp > 0 { // an old server may vote a little later
+		r.until(ctx, r.Recovery, func() bool { return r.lastGrant.Load() > 0 })
+	}
+	r.faultsEnd = r.Log.Now() + r.Plan.Length
 	schedule := inject.Schedule{
-		Plan: r.Plan, Log: r.Log, IfHeld: r.holder,
+		Plan: r.Plan, Log: r.Log, IfHeld: r.holder, Await: r.awaitHold,
 		Begin: func(s *plan.Step, target int) (func(), error) { return r.begin(ctx, s, target) },
 	}
 	if err := schedule.Run(ctx); err != nil {
@@ -207,21 +219,6 @@ func wait(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error
 	case <-time.After(d + hangAfter):
 		return errHung
 	}
-}
-
-// holder waits for a client that is in the first half of a hold, so that it still has the lock
-// when its fault starts. It returns the step's nodes and that client, or no targets if there is
-// no holder within the recovery limit.
-func (r *run) holder(ctx context.Context, s *plan.Step) (nodes, clients []int) {
-	r.until(ctx, r.Recovery, func() bool {
-		for i := range r.clients {
-			if r.Log.Now() < time.Duration(r.clients[i].Load().halfTime.Load()) {
-				nodes, clients = s.Nodes, []int{i + 1}
-			}
-		}
-		return clients != nil
-	})
-	return nodes, clients
 }
 
 func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), err error) {

@@ -24,8 +24,7 @@ func Broken(p *plan.Plan) (broken []string) {
 			broken = append(broken, "A0")
 		}
 	}
-	nodeRates, clientRates := rates(p, plan.ClockRate, p.Nodes, p.NodeRate), rates(p, plan.ClientClockRate, p.Clients, p.ClientRate)
-	if slices.Min(clientRates) < slices.Max(nodeRates)*(1-p.ClientDrift().Factor)*(1-1e-9) { // allows for rounding
+	if slices.Min(clientRates(p)) < p.HighestNodeRate()*(1-p.ClientDrift().Factor)*(1-1e-9) { // allows for rounding
 		broken = append(broken, "A1")
 	}
 	masked := lossGuardHolds(p)
@@ -41,14 +40,13 @@ func Broken(p *plan.Plan) (broken []string) {
 	return slices.Compact(broken)
 }
 
-// rates returns every rate at which any of count clocks runs: each clock's base rate, and the rate
-// of each step that injects the given fault.
-func rates(p *plan.Plan, fault string, count int, own func(int) float64) (all []float64) {
-	for i := range max(count, 1) {
-		all = append(all, own(i+1))
+// clientRates returns every rate at which a client's clock runs, with or without a fault.
+func clientRates(p *plan.Plan) (all []float64) {
+	for i := range max(p.Clients, 1) {
+		all = append(all, p.ClientRate(i+1))
 	}
 	for _, s := range p.Steps {
-		if s.Fault == fault {
+		if s.Fault == plan.ClientClockRate {
 			all = append(all, s.Rate)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 // node loses keys in any window, no lost key can reappear, and no client's clock shortens the
 // delay. With the restart guard as well, restarts do not count.
 func lossGuardHolds(p *plan.Plan) bool {
-	clientRates := rates(p, plan.ClientClockRate, p.Clients, p.ClientRate)
-	if p.LossGuard == 0 || p.Network.Duplicate > 0 || slices.Min(clientRates) < slices.Max(clientRates)*(1-p.ClientDrift().Factor) {
+	rates := clientRates(p)
+	if p.LossGuard == 0 || p.Network.Duplicate > 0 || slices.Min(rates) < slices.Max(rates)*(1-p.ClientDrift().Factor) {
 		return false
 	}
 	windows := map[int][]history.Span{} // by node

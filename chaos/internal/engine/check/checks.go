@@ -23,6 +23,9 @@ const (
 	fencing     = "fencing tokens"
 )
 
+// validity is the name of the check whose outcome has the [Margin].
+const validity = "validity"
+
 type checked struct {
 	Findings
 	name    string
@@ -96,7 +99,7 @@ func (x *index) checkAll(s *Stats) {
 	x.record("waiter wake-ups", assumed, x.idle(), waiters)
 	x.record("queue order", assumed, x.turns(), waiters)
 	x.record("commands per grant", assumed, x.costs())
-	x.record("validity", assumed, x.deadlines(), grants)
+	x.record(validity, assumed, x.deadlines(&s.Margin), grants)
 	x.record("restart guard", assumed, x.youngVotes(), grants)
 	x.record("loss guard", assumed, x.bareGrants(s), grants)
 	s.Resumption = x.resumption()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // Deadlines finds locks whose deadline, as reported by Lock.Remaining, is later than the expiry of
@@ -17,15 +18,36 @@ import (
 // The check runs on every grant and extension, and whenever a node shortens, replaces or deletes
 // the key of a held lock. A node that loses its data still counts with the expiry that it had
 // confirmed, because assumption A2 covers that loss and the client cannot detect it. With the loss
-// guard, the same applies to a node whose clock is stepped. The check needs simulated time and
-// Header.Watched.
-func Deadlines(h *history.History) Findings { return newIndex(h).deadlines() }
+// guard, the same applies to a node whose clock is stepped.
+//
+// In real time, the history has Executed events instead of the keys. The check then assumes that every
+// write has succeeded, and as late as possible. A stall can only make the keys seem to last longer.
+func Deadlines(h *history.History) Findings { return newIndex(h).deadlines(&Margin{}) }
+
+// A Margin says how close the deadlines of a run came to the expiry of their keys.
+type Margin struct {
+	Claims   int           // the number of deadlines that were compared
+	Smallest time.Duration // the least time by which the keys outlast a deadline; negative if they do not
+}
+
+// Add adds the margin of one deadline.
+func (m *Margin) Add(left time.Duration) {
+	if m.Claims == 0 || left < m.Smallest {
+		m.Smallest = left
+	}
+	m.Claims++
+}
+
+// String describes a margin that is not negative.
+func (m Margin) String() string {
+	return "the smallest margin in " + humanize.Plural(m.Claims, "claim") + " was " + humanize.Length(m.Smallest)
+}
 
 // deadlineRounding allows for the rounding in conversions between clock rates.
 const deadlineRounding = time.Microsecond
 
-func (x *index) deadlines() (wrong Findings) {
-	if x.lacks(x.exact(), x.watched()) {
+func (x *index) deadlines(margin *Margin) (wrong Findings) {
+	if !x.has(history.Executed, "").met && x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
 	keys := newExpiries(x.Nodes)
@@ -38,6 +60,9 @@ func (x *index) deadlines() (wrong Findings) {
 			latest[token] = e
 		case history.Kept, history.Deleted:
 			token = keys.apply(e, x.isStepping(e.Node, e.At))
+		case history.Executed:
+			keys.allow(e)
+			continue
 		default:
 			continue
 		}
@@ -45,7 +70,12 @@ func (x *index) deadlines() (wrong Findings) {
 		if holds == nil || !x.isHeld(holds, e) {
 			continue
 		}
-		if expiry := keys.onQuorum(token, x.Quorum); holds.Until > expiry+deadlineRounding {
+
+		expiry := keys.onQuorum(token, x.Quorum)
+		if e == holds {
+			margin.Add(expiry - holds.Until)
+		}
+		if holds.Until > expiry+deadlineRounding {
 			delete(latest, token) // report each deadline once
 			wrong.add(lateDeadline(holds, e.At, expiry))
 		}
@@ -116,6 +146,12 @@ func (x *expiries) apply(e *history.Event, stepped bool) (previous string) {
 		x.stored[slot], x.expires[key] = e.Token, cmp.Or(e.Until, noExpiry)
 	}
 	return previous
+}
+
+// allow records an Executed event.
+func (x *expiries) allow(e *history.Event) {
+	key := tokenOnNode{e.Node, e.Token}
+	x.expires[key] = max(x.expires[key], e.Until)
 }
 
 // onQuorum returns the time until which at least quorum nodes keep the token's key.

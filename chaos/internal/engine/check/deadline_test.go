@@ -60,3 +60,21 @@ func TestADeadlineMustNotBeLaterThanTheExpiryOnAQuorum(t *testing.T) {
 		})
 	}
 }
+
+// executedUntil returns a real-time history in which token "a" is granted with the given deadline, after
+// the first nodes have answered writes whose keys can last until the given times.
+func executedUntil(deadline int, expiries ...int) *history.History {
+	s := newStory().with(func(h *history.Header) { h.Exact = false }).asks(0, 1)
+	for i, expiry := range expiries {
+		s.then(5, history.Event{Kind: history.Executed, Node: i + 1, Client: 1, Token: "a", Until: ms(expiry)})
+	}
+	return &s.holds(10, 1, "a", deadline).ends(3000, 0).History
+}
+
+func TestInRealTimeADeadlineIsComparedWithTheWritesThatAQuorumAnswered(t *testing.T) {
+	judged := check.Judge(executedUntil(990, 2000, 1000, 993, 500), history.Floors{})
+	require.Contains(t, judged.Checks, check.Outcome{Name: "validity", Status: check.Passed, Detail: "the smallest margin in 1 claim was 3 ms"})
+
+	require.Equal(t, 1, check.Deadlines(executedUntil(990, 2000, 1000, 989)).Count, "the third key expires too early")
+	require.Equal(t, 1, check.Deadlines(executedUntil(990, 1000, 1000)).Count, "only a minority has answered")
+}

@@ -27,7 +27,7 @@
 //   - Transfers and lock sets: [Tickets], [Sets] and [Deadlocks].
 //   - Enough activity for a conclusive run: [Honesty]. A fault counts only if an independent
 //     observation verified it, such as the kernel's process state, the proxy's message count or the
-//     server's TIME.
+//     server's TIME. [Harmless] finds the faults that could not have broken the lock.
 //
 // # Limits
 //

@@ -27,8 +27,8 @@ func Honesty(h *history.History, floors history.Floors) []string {
 
 func (x *index) faultKinds() []string {
 	kinds := slices.Clone(x.Header.Faults)
-	for i := range x.Faults {
-		kinds = append(kinds, x.Faults[i].Fault)
+	for i := range x.injected {
+		kinds = append(kinds, x.injected[i].Fault)
 	}
 	slices.Sort(kinds)
 	return slices.Compact(kinds)
@@ -66,6 +66,9 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	for i, floor := range floors.Mix.Counts() {
 		need(floor, s.Mix.Counts()[i], history.MixLabels[i])
 	}
+	if floors.MeetsHolds {
+		missing = append(missing, x.harmless(false)...)
+	}
 	if x.Class != history.OutOfModel {
 		if broken := x.rates(); broken != "" {
 			missing = append(missing, broken)
@@ -73,6 +76,9 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	}
 	return missing
 }
+
+// offsetError is the error of a measured clock offset on a busy machine. A longer NodeTimeout allows for more.
+const offsetError = 50 * time.Millisecond
 
 // rates checks assumption A1, that a client's clock runs at no less than 1-Drift times the rate of
 // a node's clock. It returns a description of the violation, or "" if A1 held. It compares the
@@ -83,7 +89,7 @@ func (x *index) rates() string {
 	type clock struct{ node, client int }
 	noise := time.Microsecond // simulated clocks are rounded
 	if !x.Exact {
-		noise = x.Timeout // a measurement may be off by up to NodeTimeout
+		noise = max(x.Timeout, offsetError)
 	}
 	before := map[clock]*history.Event{}
 	node, client, fastest, slowest := 1.0, 1.0, 0, 0
@@ -141,8 +147,8 @@ func (x *index) count(s *Stats) {
 			s.Failed[c.Class]++
 		}
 	}
-	for i := range x.Faults {
-		e := &x.Faults[i]
+	for i := range x.injected {
+		e := &x.injected[i]
 		f := s.Faults[e.Fault]
 		f.Struck++
 		if e.Seen {

@@ -1,16 +1,19 @@
 package check
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // An index holds the data that all checks derive from a history, and collects their results.
 type index struct {
 	*history.Intervals
-	starts    []*history.Event // the Started events, in time order
+	injected  []history.Episode // all faults; Faults omits those that excuse nothing
+	starts    []*history.Event  // the Started events, in time order
 	disrupted disruptions
 
 	interrupts  map[int]string        // the interrupt marks, by call number
@@ -27,6 +30,12 @@ type index struct {
 
 func newIndex(h *history.History) *index {
 	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}, skipsHeld: map[int]bool{}}
+	// A clock that stays within the drift allowance is as healthy as any other.
+	x.injected = x.Faults
+	x.Faults = slices.DeleteFunc(slices.Clone(x.injected), func(e history.Episode) bool {
+		return e.Fault == plan.ClockRate && x.isWithinDrift(e.Size.Rate)
+	})
+
 	x.disrupted, x.maskedSteps = newDisruptions(x.Intervals), maskedSteps(x.Intervals)
 	x.keysByToken = sync.OnceValue(x.groupKeysByToken)
 	x.ticketDuties = sync.OnceValue(x.findTicketDuties)
@@ -75,6 +84,12 @@ func (x *index) lease() time.Duration { return x.withDrift(x.MaxTTL) }
 // withDrift returns how long d lasts on the slowest clock that assumption A1 allows.
 func (x *index) withDrift(d time.Duration) time.Duration {
 	return d + time.Duration(float64(d)*x.Drift)
+}
+
+// isWithinDrift reports whether assumption A1 allows a node's clock to run at the rate, which is also
+// no slower than [index.withDrift] assumes.
+func (x *index) isWithinDrift(rate float64) bool {
+	return rate*(1-x.Drift) <= 1 && rate*(1+x.Drift) >= 1
 }
 
 func (x *index) nodeFaults() history.Spans {

@@ -49,6 +49,7 @@ type Stats struct {
 	Skips    Skips
 	Dirt     Dirt
 	Work     history.Work
+	Margin   Margin
 
 	LossesWhileHeld int // how often a node lost its data while a client held a lock
 	Resumption      Resumption

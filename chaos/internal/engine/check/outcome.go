@@ -46,6 +46,10 @@ func (x *index) outcomes(s *Stats) []Outcome {
 			all[i] = x.outcome(&c)
 		}
 	}
+
+	if i := slices.Index(all, Outcome{Name: validity, Status: Passed}); i >= 0 {
+		all[i].Detail = s.Margin.String()
+	}
 	return all
 }
 

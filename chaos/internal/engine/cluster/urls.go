@@ -21,8 +21,8 @@ import (
 )
 
 // NewURLs returns a cluster of user-supplied servers. Faults are injected only on the client side,
-// by proxies and in the clients. Besides the clients' commands, the servers receive GET, PTTL and
-// the commands for one test lock with a TTL of 10 s, all for keys with the plan's KeyPrefix.
+// by proxies and in the clients. Besides the clients' commands, the servers receive INFO SERVER, and
+// for keys with the plan's KeyPrefix, GET, PTTL and the commands for one test lock with a TTL of 10 s.
 //
 // A proxy must be able to read messages, so it terminates TLS: it connects to the server with TLS,
 // verifies the certificate as described at [Masters], and serves plain text on loopback. Clients
@@ -38,7 +38,7 @@ func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	if s.Plan.Nodes > len(masters) {
 		return nil, fmt.Errorf("the plan needs %d nodes, got %d URLs", s.Plan.Nodes, len(masters))
 	}
-	if err := preflight(masters[:s.Plan.Nodes], s.Plan.KeyPrefix); err != nil {
+	if err := preflight(masters[:s.Plan.Nodes], s.Plan.KeyPrefix, s.Plan.ClientTimeout()); err != nil {
 		return nil, err
 	}
 	var servers []server
@@ -133,13 +133,10 @@ func (m Master) directOptions() *redis.Options {
 	}
 }
 
-// clientNodeTimeout is the default NodeTimeout, which the clients use.
-const clientNodeTimeout = 50 * time.Millisecond
-
 // preflight acquires and releases a lock on each server separately, to report in advance a server
 // that is down or too slow, or whose user lacks a permission. It holds all of these locks at once,
 // so it also detects two URLs that lead to the same data.
-func preflight(masters []Master, prefix string) error {
+func preflight(masters []Master, prefix string, nodeTimeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	for i, m := range masters {
@@ -165,7 +162,7 @@ func preflight(masters []Master, prefix string) error {
 		server := &urlServer{Master: m, direct: redis.NewClient(m.directOptions())}
 		var ttl, fastest time.Duration
 		var ok bool
-		for tries := 0; tries < 5 && err == nil && (tries == 0 || fastest > clientNodeTimeout); tries++ {
+		for tries := 0; tries < 5 && err == nil && (tries == 0 || fastest > nodeTimeout); tries++ {
 			start := time.Now()
 			_, ttl, ok, err = server.get(prefix + "hello")
 			fastest = time.Since(start) / 2 // the mean of two round trips, GET and PTTL
@@ -174,8 +171,8 @@ func preflight(masters []Master, prefix string) error {
 		if err != nil || !ok || ttl <= 0 {
 			return fmt.Errorf("server %d (%v): reading the test key with GET and PTTL: found %v with TTL %v: %w", i+1, m, ok, ttl, cmp.Or(err, errors.New("want the test lock's key")))
 		}
-		if fastest > clientNodeTimeout {
-			return fmt.Errorf("server %d (%v) takes %v to answer, more than the clients' timeout of %v: run chaos on your clients' machine or network", i+1, m, fastest, clientNodeTimeout)
+		if fastest > nodeTimeout {
+			return fmt.Errorf("server %d (%v) takes %v to answer, more than the clients' timeout of %v: run chaos on your clients' network, or raise -node-timeout", i+1, m, fastest, nodeTimeout)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ package humanize
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,6 +54,14 @@ func Numbers(n []int) string {
 		words[i] = strconv.Itoa(n[i])
 	}
 	return Listed(words)
+}
+
+// Numbered formats distinct numbers in any order with their noun: "node 3", or "nodes 1 and 2".
+func Numbered(noun string, numbers []int) string {
+	if len(numbers) != 1 {
+		noun += "s"
+	}
+	return noun + " " + Numbers(slices.Sorted(slices.Values(numbers)))
 }
 
 // Plural formats a count and its noun: "1 grant" or "2 grants".

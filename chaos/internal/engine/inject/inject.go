@@ -27,6 +27,9 @@ type Schedule struct {
 
 	// IfHeld selects the targets of a step that has [plan.Step.IfHeld] set.
 	IfHeld func(ctx context.Context, s *plan.Step) (nodes, clients []int)
+
+	// Await, if not nil, is called when any other step is due. The step starts when Await returns.
+	Await func(ctx context.Context, s *plan.Step)
 }
 
 // maxDelay limits a delayed schedule to this multiple of the plan's length.
@@ -72,14 +75,19 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 	if at > s.At && at >= maxDelay*r.Plan.Length {
 		return
 	}
-	if s.IfHeld {
-		if Sleep(ctx, start+at-r.Log.Now()) != nil {
-			return
-		}
+
+	if (s.IfHeld || r.Await != nil) && Sleep(ctx, start+at-r.Log.Now()) != nil {
+		return
+	}
+	switch {
+	case s.IfHeld:
 		selected := *s
 		selected.Nodes, selected.Clients = r.IfHeld(ctx, s)
 		s = &selected
+	case r.Await != nil:
+		r.Await(ctx, s)
 	}
+
 	var episodes sync.WaitGroup
 	for _, target := range s.Targets() {
 		// A simulated run is repeatable only if no two faults start in the same nanosecond.

@@ -36,7 +36,7 @@ func TestEveryFaultIsInAPlan(t *testing.T) {
 			}
 		}
 	}
-	attack := catalog.Attack(1, 5, 4, time.Minute, nil, func(string) bool { return true })
+	attack := (&catalog.Attack{Nodes: 5, Clients: 4, Length: time.Minute, Faults: catalog.AttackFaults()}).Plan(1)
 	for _, fault := range attack.Faults() {
 		in[fault] = true
 	}

@@ -4,6 +4,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -39,6 +40,9 @@ type Plan struct {
 	// RestartGuard and LossGuard are the clients' options; 0 turns a guard off.
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`
 	LossGuard    time.Duration `json:"loss_guard,omitempty"`
+
+	// NodeTimeout is the clients' option. Zero means 50 ms.
+	NodeTimeout time.Duration `json:"node_timeout,omitempty"`
 
 	// Slowdown multiplies the clients' NodeTimeout, RetryFor, RetryMin and RetryMax; 0 means 1.
 	Slowdown int `json:"slowdown,omitempty"`
@@ -204,7 +208,7 @@ func (p *Plan) IsPrompt() bool {
 	}
 	const others = 200 * time.Millisecond  // time to connect and to delete the keys
 	leavesMarkers := p.Traffic.Options > 0 // a minimum-hold marker can look like another client's key
-	return !leavesMarkers && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
+	return !leavesMarkers && p.Network.Duplicate == 0 && late+most+others < p.MinTTL()
 }
 
 // LateBy returns how long after the end of a fault a request that it delayed may arrive.
@@ -225,7 +229,7 @@ func (p *Plan) IsQuick(timeout time.Duration) bool {
 	}
 	const rounds = 3 // round trips for the previous rollback, the acquisition and fencing
 	rtt := 2 * p.Network.Delay.Max
-	return p.Network.IsReliable() && rtt <= timeout*9/10 && rounds*rtt < slices.Min(p.TTLs)/2
+	return p.Network.IsReliable() && rtt <= timeout*9/10 && rounds*rtt < p.MinTTL()/2
 }
 
 // Margin returns the minimum true time before a lock's expiry at which a client treats the lock as
@@ -233,17 +237,17 @@ func (p *Plan) IsQuick(timeout time.Duration) bool {
 func (p *Plan) Margin() time.Duration {
 	least := p.StopMargin
 	if least == 0 {
-		least = min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second) // the default of Options.StopMargin
+		least = min(p.MinTTL().Truncate(time.Millisecond)/10, time.Second) // the default of Options.StopMargin
 	}
 	if p.Traffic.Options > 0 {
-		least = min(least, slices.Min(p.TTLs).Truncate(time.Millisecond)/20)
+		least = min(least, p.MinTTL().Truncate(time.Millisecond)/20)
 	}
 	return p.onFastestClient(least)
 }
 
 // MinGrace returns the minimum true time for which a waiter holds back after the outage of a majority.
 func (p *Plan) MinGrace() time.Duration {
-	reconnect := min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second)
+	reconnect := min(p.MinTTL().Truncate(time.Millisecond)/10, time.Second)
 	return p.onFastestClient(reconnect) + p.Margin()
 }
 
@@ -311,6 +315,24 @@ func UpTo(n int) []int {
 
 // NodeRate returns the rate of a node's clock against true time.
 func (p *Plan) NodeRate(node int) float64 { return rateOf(p.NodeRates, node) }
+
+// HighestNodeRate returns the highest rate at which any node's clock runs, with or without a fault.
+func (p *Plan) HighestNodeRate() (rate float64) {
+	for node := 1; node <= p.Nodes; node++ {
+		rate = max(rate, p.NodeRate(node))
+	}
+	for _, s := range p.Steps {
+		if s.Fault == ClockRate {
+			rate = max(rate, s.Rate)
+		}
+	}
+	return rate
+}
+
+// ClientTimeout returns the clients' NodeTimeout.
+func (p *Plan) ClientTimeout() time.Duration {
+	return cmp.Or(p.NodeTimeout, 50*time.Millisecond) * time.Duration(max(p.Slowdown, 1))
+}
 
 // ClientRate returns the rate of a client's clock against true time.
 func (p *Plan) ClientRate(client int) float64 { return rateOf(p.ClientRates, client) }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,50 +9,114 @@ import (
 	"github.com/quorumlock/redlock/internal/testbed/seeded"
 )
 
-// Attack returns the plan of the default run: a series of faults of a minority of nodes or of the
-// network, with pauses between them. The plan keeps the assumptions. If faults is not empty, only
-// those faults are used. The last argument reports whether the cluster supports a fault.
-func Attack(seed uint64, nodes, clients int, length time.Duration, faults []string, can func(string) bool) plan.Plan {
-	p := base("attack", nodes)
-	p.About = "every fault that the assumptions allow, one at a time"
-	p.Expect = "one holder at a time; grants continue while a minority of nodes is faulty"
-	p.Clients, p.Names, p.Length = clients, 2, length
-	p.TTLs = []time.Duration{300 * time.Millisecond, 800 * time.Millisecond, 1500 * time.Millisecond}
-	p.Traffic.Workers, p.Traffic.Cancel = 2, 0.1
-	possible := slices.DeleteFunc(append(plan.Drawn(plan.ByRandom), plan.Drawn(plan.ByAttack)...), func(f string) bool {
-		return !can(f) || len(faults) > 0 && !slices.Contains(faults, f)
+// The shortest and the longest TTL of an [Attack] by default.
+const (
+	attackMinTTL = 300 * time.Millisecond
+	attackMaxTTL = 1500 * time.Millisecond
+)
+
+// An Attack describes the plan of the default run: a series of faults of a minority of nodes or of the
+// network, with pauses between them. Meanwhile, all nodes' clocks run as fast as the drift allowance
+// permits. The plan keeps the assumptions.
+type Attack struct {
+	Nodes, Clients int
+	Length         time.Duration
+	Faults         []string      // a subset of AttackFaults
+	TTL            time.Duration // if zero, the clients use several short TTLs
+	NodeTimeout    time.Duration // see plan.Plan.NodeTimeout
+}
+
+// AttackFaults returns the faults that an [Attack] can have, in the order in which it injects them.
+func AttackFaults() []string { return append(plan.Drawn(plan.ByRandom), plan.Drawn(plan.ByAttack)...) }
+
+// MinTTL returns the shortest TTL that the clients use.
+func (a *Attack) MinTTL() time.Duration { return cmp.Or(a.TTL, attackMinTTL) }
+
+// Scaled returns d in proportion to the TTL. A short TTL does not shorten d, because a server needs
+// time to restart.
+func (a *Attack) Scaled(d time.Duration) time.Duration {
+	return scaled(d, max(a.TTL, attackMaxTTL), attackMaxTTL)
+}
+
+// scaled returns d multiplied by the ratio of ttl to usual.
+func scaled(d, ttl, usual time.Duration) time.Duration {
+	return time.Duration(float64(d) * float64(ttl) / float64(usual)).Round(time.Microsecond)
+}
+
+// Plan returns the plan for a seed. It omits the faults that do not fit into the length.
+func (a *Attack) Plan(seed uint64) plan.Plan {
+	p := a.workload()
+	serial := slices.DeleteFunc(AttackFaults(), func(fault string) bool {
+		return fault == plan.ClockRate || !slices.Contains(a.Faults, fault)
 	})
-	if len(possible) == 0 {
-		p.Floors.Faults = 0
-		return p
+	if len(serial) > 0 {
+		a.addSeries(&p, seeded.Dice(seed).ForText("attack"), serial)
 	}
-	d := seeded.Dice(seed).ForText("attack")
-	at := time.Second
+
+	if start := a.Scaled(500 * time.Millisecond); slices.Contains(a.Faults, plan.ClockRate) && start < p.Length {
+		p.Steps = append(p.Steps, plan.Step{
+			Fault: plan.ClockRate, At: start, For: p.Length - start, Nodes: plan.UpTo(p.Nodes), Rate: 1 + p.ClientDrift().Factor,
+		})
+	}
+	p.Floors.Faults = min(2, len(p.Steps))
+	return p
+}
+
+// workload returns the plan without its faults.
+func (a *Attack) workload() plan.Plan {
+	p := base("attack", a.Nodes)
+	p.About = "faults that the assumptions allow, one at a time"
+	p.Expect = "one holder at a time; grants continue while a minority of nodes is faulty"
+	p.Clients, p.Names, p.Length = a.Clients, 2, a.Length
+	p.TTLs = []time.Duration{attackMinTTL, 800 * time.Millisecond, attackMaxTTL}
+	p.Traffic.Workers, p.Traffic.Cancel = 2, 0.1
+	p.Floors.Extensions, p.Floors.Renewals, p.Floors.MeetsHolds = 1, 1, true
+
+	if a.TTL > 0 {
+		// Some holds must outlast half of the TTL, or no lock would be renewed.
+		p.TTLs = []time.Duration{a.TTL}
+		t := &p.Traffic
+		for _, d := range []*time.Duration{&t.Think.Max, &t.Hold.Min, &t.Hold.Max, &t.Patience.Min, &t.Patience.Max} {
+			*d = scaled(*d, a.TTL, attackMinTTL)
+		}
+	}
+	if a.NodeTimeout > 0 {
+		// The network's delay must not make healthy nodes time out.
+		p.NodeTimeout = a.NodeTimeout
+		delay := &p.Network.Delay
+		delay.Max = min(delay.Max, max(a.NodeTimeout/16, delay.Min))
+	}
+	return p
+}
+
+// addSeries adds the faults in turn, until the plan ends.
+func (a *Attack) addSeries(p *plan.Plan, d seeded.Dice, faults []string) {
+	at := a.Scaled(time.Second)
 	for i := uint64(0); ; i++ {
 		one := d.For(i)
-		s := attackStep(&p, one, possible[int(i)%len(possible)])
+		s := a.step(p, one, faults[int(i)%len(faults)])
 		s.At = at
-		if s.At+s.For+500*time.Millisecond > p.Length {
+		if s.At+s.For+a.Scaled(500*time.Millisecond) > p.Length {
 			break
 		}
+
 		p.Steps = append(p.Steps, s)
-		at += s.For + one.ForText("gap").In(200*time.Millisecond, 600*time.Millisecond)
+		at += s.For + a.Scaled(one.ForText("gap").In(200*time.Millisecond, 600*time.Millisecond))
 		if s.Fault == plan.CrashClient {
 			at += p.MaxTTL() // leave time for the crashed holder's lock to expire
 		}
 	}
-	if slices.Contains(possible, plan.CrashClient) { // crash a holder last, when no other fault delays the next grant
-		last := crashOfHolder(&p)
+
+	if slices.Contains(faults, plan.CrashClient) { // crash a holder last, when no other fault delays the next grant
+		last := crashOfHolder(p)
 		last.At = p.Length - 250*time.Millisecond
 		p.Steps = append(p.Steps, last)
 	}
-	p.Floors.Faults, p.Floors.Extensions, p.Floors.Renewals = min(2, len(p.Steps)), 1, 1
-	return p
 }
 
-// attackStep returns a random step with the fault. The caller sets its start time.
-func attackStep(p *plan.Plan, d seeded.Dice, fault string) plan.Step {
-	s := plan.Step{Fault: fault, For: d.ForText("for").In(400*time.Millisecond, 900*time.Millisecond)}
+// step returns a random step with the fault. The caller sets its start time.
+func (a *Attack) step(p *plan.Plan, d seeded.Dice, fault string) plan.Step {
+	s := plan.Step{Fault: fault, For: a.Scaled(d.ForText("for").In(400*time.Millisecond, 900*time.Millisecond))}
 	s.Nodes = minority(p, d)
 	switch fault {
 	case plan.RestartLate:
@@ -62,8 +127,6 @@ func attackStep(p *plan.Plan, d seeded.Dice, fault string) plan.Step {
 		s.By = d.ForText("by").In(20*time.Millisecond, 300*time.Millisecond)
 	case plan.ErrorReply:
 		s.Reply = randomReplies[d.ForText("reply").Int(len(randomReplies))]
-	case plan.ClockRate:
-		s.Rate = 1.004
 	case plan.CrashClient:
 		return crashOfHolder(p)
 	}

@@ -6,12 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
-	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic/worker"
 )
 
 func TestHighRTTIsCheckedForFalseOutagesUpToNineTenthsOfTheTimeout(t *testing.T) {
-	timeout := worker.Options().NodeTimeout
+	timeout := new(plan.Plan).ClientTimeout()
 	maker, _ := catalog.Named("high-rtt")
 	var longest time.Duration
 	for seed := range uint64(12) {

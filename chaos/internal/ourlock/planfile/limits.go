@@ -11,7 +11,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/strictyaml"
-	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic/worker"
 )
 
 const (
@@ -36,6 +35,7 @@ func checkLimits(p *plan.Plan) error {
 		between(1, 15)("nodes", p.Nodes), between(1, 100)("clients", p.Clients), between(1, 100)("names", p.Names),
 		workers("traffic.workers", t.Workers), each("traffic.callers", t.Callers, workers), between(0, 100)("slowdown", p.Slowdown),
 		long("length", p.Length), long("max_wait", p.MaxWait), long("traffic.beat", t.Beat),
+		between(time.Millisecond, time.Minute)("node_timeout", cmp.Or(p.NodeTimeout, time.Millisecond)),
 		long("restart_guard", p.RestartGuard), long("loss_guard", p.LossGuard),
 		each("ttls", p.TTLs, long), each("ttls", p.TTLs, between(10*time.Millisecond, maxDuration)),
 		each("ttls", p.TTLs, func(path string, ttl time.Duration) error {
@@ -70,9 +70,9 @@ func checkLimits(p *plan.Plan) error {
 	if err := errors.Join(errs...); err != nil || len(p.TTLs) == 0 {
 		return err
 	}
-	if timeout := worker.Options().NodeTimeout * time.Duration(max(p.Slowdown, 1)); 2*n.Delay.Max >= timeout {
+	if timeout := p.ClientTimeout(); 2*n.Delay.Max >= timeout {
 		err := fmt.Errorf(`a round trip would reach the node timeout of %v, which "slowdown" multiplies`, timeout)
-		return strictyaml.DependsOn(strictyaml.At("network.delay.max", err), "slowdown")
+		return strictyaml.DependsOn(strictyaml.At("network.delay.max", err), "node_timeout", "slowdown")
 	}
 	if requests(p) > maxRequests {
 		err := fmt.Errorf("the run could send more than %d requests; raise think or hold, or reduce length, nodes, clients or workers", maxRequests)

@@ -42,7 +42,7 @@ func Read(path string) (*plan.Plan, uint64, error) {
 		before, _, _ := bytes.Cut(data, header.PlanData)
 		// Pad the plan with newlines, so that errors have the line numbers of the file.
 		data = append(bytes.Repeat([]byte("\n"), bytes.Count(before, []byte("\n"))), header.PlanData...)
-		p.Floors.EachFault = 0 // a recorded plan omits this field if it is zero
+		p.Floors.EachFault, p.Floors.MeetsHolds = 0, false // a recorded plan omits these fields if they are zero
 	case header.Format != 0:
 		return nil, 0, strictyaml.Errorf("%s: the file contains no plan; want a history.jsonl with plan_data, or a plan", path)
 	}
@@ -102,7 +102,7 @@ func defaultPlan() *plan.Plan {
 	return &plan.Plan{
 		Class: base.Class, Nodes: base.Nodes, Clients: base.Clients, Names: base.Names, TTLs: base.TTLs, Length: base.Length,
 		Traffic: base.Traffic, Network: base.Network,
-		Floors: history.Floors{Attempts: 30, Grants: 5, Contended: 10, EachFault: 1, Healed: 1},
+		Floors: history.Floors{Attempts: 30, Grants: 5, Contended: 10, EachFault: 1, Healed: 1, MeetsHolds: true},
 	}
 }
 

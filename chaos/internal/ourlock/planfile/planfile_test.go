@@ -25,7 +25,8 @@ func planFile(t *testing.T, text string) string {
 }
 
 func TestEveryRecordedPlanLoadsUnchanged(t *testing.T) {
-	plans := []plan.Plan{catalog.Attack(1, 7, 20, 5*time.Minute, nil, func(string) bool { return true })}
+	attack := catalog.Attack{Nodes: 7, Clients: 20, Length: 5 * time.Minute, Faults: catalog.AttackFaults(), NodeTimeout: time.Second}
+	plans := []plan.Plan{attack.Plan(1)}
 	for i, m := range catalog.All {
 		plans = append(plans, m.Make(uint64(i), 3+i%3*2))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
 	"github.com/quorumlock/redlock/internal/testbed/reexec"
 )
@@ -202,6 +203,7 @@ func writeFailure(h *history.History, folder string) error {
 }
 
 func write(h *history.History, path string) error {
+	report.Stamp(&h.Header)
 	f, err := os.Create(path)
 	if err != nil {
 		return err

@@ -91,6 +91,7 @@ func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Co
 		r.clientLocks = append(r.clientLocks, make(chan struct{}, 1))
 	}
 	r.round(s.Plan, s.Seed)
+	recordWrites(s, c)
 	if s.Apart {
 		var err error
 		if r.starter, err = clientprocess.NewStarter(r.Run, s, c, r.failed); err != nil {
@@ -213,7 +214,8 @@ func (r *run) header() history.Header {
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
 		LossWindow: r.Plan.LossWindow(), MinDelay: r.Plan.MinDelay(),
-		Confirms: true, MinGrace: r.Plan.MinGrace(),
+		MinTTL: r.Plan.MinTTL(), LossGuard: r.Plan.LossGuard, Fencing: r.Plan.Fencing,
+		Confirms: true, MinGrace: r.Plan.MinGrace(), Servers: cluster.Servers(r.cluster, r.Plan.Nodes),
 		Lossy: r.Plan.Network.DropRequest+r.Plan.Network.Delayed > 0.25,
 	}
 }

@@ -64,10 +64,10 @@ type Progress interface {
 	Granted(name string, attempts int) // attempts is the total of all clients so far
 }
 
-// Options returns the options of a plan's clients.
+// Options returns the options of a plan's clients, before [Run.Begin] applies the plan.
 func Options() redlock.Options {
 	return redlock.Options{
-		NodeTimeout: 50 * time.Millisecond, RetryFor: 400 * time.Millisecond, ConnectTimeout: 5 * time.Second,
+		RetryFor: 400 * time.Millisecond, ConnectTimeout: 5 * time.Second,
 		RetryMin: 10 * time.Millisecond, RetryMax: 500 * time.Millisecond,
 		TCPKeepAlive: 3 * time.Second, // an idle connection is checked after 0.5 s instead of the default 5 s
 	}
@@ -79,7 +79,8 @@ func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	drift := p.ClientDrift()
 	r.Options.Drift, r.Options.RestartGuard, r.Options.LossGuard = &drift, p.RestartGuard, p.LossGuard
 	usual, slowdown := Options(), time.Duration(max(p.Slowdown, 1))
-	r.Options.NodeTimeout = slowdown * usual.NodeTimeout
+	r.Options.NodeTimeout = p.ClientTimeout()
+	r.Options.ConnectTimeout = max(usual.ConnectTimeout, r.Options.NodeTimeout)
 	r.Options.RetryFor = slowdown * usual.RetryFor
 	r.Options.RetryMin, r.Options.RetryMax = slowdown*usual.RetryMin, slowdown*usual.RetryMax
 	r.dice = seeded.Dice(seed).ForText("traffic")

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+)
+
+// evidence says in one sentence what the passed phase 1a of the default run has shown. It must make
+// sense to a reader who has not seen the run.
+func evidence(h *history.Header, s *check.Stats) string {
+	setup := fmt.Sprintf("on %s (%s), with a TTL of %s and a node timeout of %s",
+		humanize.Plural(h.Nodes, "node"), report.Servers(h), report.TTLs(h), humanize.Length(h.Timeout))
+	exclusion := fmt.Sprintf("none of %s overlapped despite %s", humanize.Plural(s.Grants, "grant"), survivedFaults(h, s))
+	validity := "every validity ended at least " + humanize.Length(s.Margin.Smallest) + " before its keys expired"
+	return fmt.Sprintf("%s, %s, and %s (seed %d)", setup, exclusion, validity, h.Seed)
+}
+
+// maxNamedFaults is the number of kinds of faults that the sentence names.
+const maxNamedFaults = 3
+
+// survivedFaults returns a text such as "19 faults (kill) and clocks that ran 1% fast". It counts only
+// verified faults.
+func survivedFaults(h *history.Header, s *check.Stats) string {
+	counts := maps.Clone(s.Faults)
+	delete(counts, plan.ClockRate)
+	total := 0
+	for _, count := range counts {
+		total += count.Seen
+	}
+
+	var parts []string
+	switch kinds := slices.Sorted(maps.Keys(counts)); {
+	case len(kinds) > maxNamedFaults:
+		parts = append(parts, fmt.Sprintf("%s of %d kinds", humanize.Plural(total, "fault"), len(kinds)))
+	case len(kinds) > 0:
+		parts = append(parts, fmt.Sprintf("%s (%s)", humanize.Plural(total, "fault"), humanize.Listed(kinds)))
+	}
+	if s.Faults[plan.ClockRate].Seen > 0 { // catalog.Attack uses up the drift allowance
+		parts = append(parts, "clocks that ran "+humanize.Digits(100*h.Drift)+"% fast")
+	}
+	return humanize.Listed(parts)
+}

@@ -1,0 +1,142 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+)
+
+// Harmless finds the faults that could not have broken the lock, because they met no held lock or
+// because no hold was long enough. It returns a reason for each, with the setting to change.
+//
+// The injections of one fault with one size count together, so one of them is enough. If the run has
+// compared each validity with the lifetime of the keys, set isValidityChecked. That comparison
+// detects a fast clock without a long hold.
+func Harmless(h *history.History, isValidityChecked bool) []string {
+	return newIndex(h).harmless(isValidityChecked)
+}
+
+func (x *index) harmless(isValidityChecked bool) (reasons []string) {
+	if len(x.Beliefs) == 0 { // such a run has too few grants anyway
+		return nil
+	}
+
+	type group struct {
+		fault string
+		size  history.FaultSize
+	}
+	var groups []group
+	episodes := map[group][]*history.Episode{}
+	for i := range x.injected {
+		e := &x.injected[i]
+		g := group{e.Fault, e.Size}
+		if episodes[g] == nil {
+			groups = append(groups, g)
+		}
+		episodes[g] = append(episodes[g], e)
+	}
+
+	for _, g := range groups {
+		reason := x.whyHarmless(episodes[g], isValidityChecked)
+		if reason != "" && !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
+}
+
+// whyHarmless returns "" if any of the episodes could have broken the lock. They have the same fault and size.
+func (x *index) whyHarmless(episodes []*history.Episode, isValidityChecked bool) string {
+	first := episodes[0]
+	episodes = slices.DeleteFunc(episodes, func(e *history.Episode) bool { return e.To < x.Beliefs[0].From })
+	switch {
+	case len(episodes) == 0:
+		return first.Fault + " ended before the first grant, so make it start later or last longer"
+	case slices.ContainsFunc(episodes, x.needsNoHold):
+		return ""
+	}
+
+	var needed time.Duration
+	for _, e := range episodes {
+		for _, hold := range x.holdsDuring(e) {
+			needed = x.neededHold(e, hold.TTL, isValidityChecked)
+			if isLongEnough(hold, e, needed) {
+				return ""
+			}
+		}
+	}
+
+	switch {
+	case needed > 0:
+		return fmt.Sprintf("no hold was long enough for %s, so raise hold above %s", first.Fault, humanize.Length(needed))
+	case first.OfClient():
+		return first.Fault + " never hit the holder, so set clients to holder"
+	}
+	return first.Fault + " never met a held lock, so raise hold or repeat the fault"
+}
+
+// needsNoHold reports whether an episode can break a lock that nobody holds.
+func (x *index) needsNoHold(e *history.Episode) bool {
+	switch fault, _ := plan.Find(e.Fault); {
+	case fault.On == plan.Messages, e.Fault == plan.NoScript, e.Fault == plan.LoseFences:
+		return true // these act on the next call
+	case e.Fault == plan.CrashClient, e.Fault == plan.CloseClient:
+		// A call leaves its keys and its place in a queue. A client that starts during another fault may
+		// misjudge its nodes.
+		isCalling := slices.ContainsFunc(x.Calls, func(c history.Call) bool { return c.Client == e.Client && c.Meets(e.Span) })
+		return isCalling || x.nodeFaults().Meet(e.Span)
+	}
+	return false
+}
+
+// holdsDuring returns the holds that an episode met. A fault of a client meets only that client's holds.
+func (x *index) holdsDuring(e *history.Episode) (holds []*history.Belief) {
+	for i := range x.Beliefs {
+		hold := &x.Beliefs[i]
+		span := hold.Span
+		if e.OfClient() {
+			if hold.Client != e.Client {
+				continue
+			}
+			// The recorded hold of a command ends with the last answer of its job, before the fault's signal.
+			span.To = max(span.To, hold.Released)
+		}
+
+		if span.Meets(e.Span) {
+			holds = append(holds, hold)
+		}
+	}
+	return holds
+}
+
+// neededHold returns how long a hold must last before an episode lets a second client acquire the lock.
+func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChecked bool) time.Duration {
+	switch size := e.Size; {
+	case restartsEmpty(e) && e.Length() <= ttl: // the node must be back
+		return e.Length()
+	case e.Fault == plan.ClockJump && size.By > 0, e.Fault == plan.ClockStrobe:
+		return max(ttl-size.By.Abs(), 0)
+	case e.Fault == plan.ClockRate && size.Rate > 1 && !x.isWithinDrift(size.Rate) && !isValidityChecked:
+		gained := time.Duration((size.Rate - 1) * float64(e.Length()))
+		return max(time.Duration(float64(ttl)/size.Rate), ttl-gained)
+	case e.Fault == plan.ClientClockJump && size.By < 0, e.Fault == plan.ClientClockRate && size.Rate < 1-x.Drift:
+		return ttl // the keys expire on time, and the holder notices too late
+	}
+	return 0
+}
+
+func restartsEmpty(e *history.Episode) bool { return plan.LossOf(e.Fault) == plan.LossAtRestart }
+
+// isLongEnough reports whether a hold that met the episode has lasted for the needed time. A hold that the
+// lock itself has ended counts too, because that is how a lock protects its holder.
+func isLongEnough(hold *history.Belief, e *history.Episode, needed time.Duration) bool {
+	endedByLock := hold.Ended == history.Lost || hold.Ended == ""
+	if needed > 0 && restartsEmpty(e) { // the node must have had the key
+		return hold.From <= e.From && (endedByLock || hold.To >= e.To)
+	}
+	return endedByLock || hold.Length() >= needed
+}
