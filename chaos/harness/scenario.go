@@ -240,7 +240,7 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
 		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: think},
 		RestartGuard: s.Redlock.RestartGuard, LossGuard: s.Redlock.LossGuard, Fencing: s.Redlock.Fencing,
-		Floors:      history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
+		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
 	if err := strictyaml.Join(s.check(), schedule(s.Faults, p, seed)); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/internal/lock/lease"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // RedlockOptions are the options of the same names for [Redlock]. [Command] passes them in the
@@ -48,21 +49,23 @@ func (s *RedlockOptions) environment() (env []string) {
 // if its value is unknown.
 type settings struct {
 	RedlockOptions
-	drift *redlock.Drift
+	connectTimeout time.Duration
+	drift          *redlock.Drift
 }
 
-// settingsOf returns the settings of a client of package redlock, with its default timeouts.
+// settingsOf returns the settings of a client of package redlock, with its defaults.
 func settingsOf(o *redlock.Options, nodes int) settings {
 	timeout := lease.NewTimeout(o.NodeTimeout, o.RetryFor, nodes)
 	return settings{
 		NodeTimeout: timeout.Reply, RetryFor: timeout.RetryFor,
 		Fencing: o.Fencing, RestartGuard: o.RestartGuard, LossGuard: o.LossGuard, drift: o.Drift,
+		connectTimeout: cmp.Or(o.ConnectTimeout, max(redisnode.DefaultConnectTimeout, o.NodeTimeout)),
 	}
 }
 
 // record copies the settings to a history's header.
 func (s *settings) record(h *history.Header) {
-	h.Timeout, h.RetryFor = s.NodeTimeout, max(s.RetryFor, 0)
+	h.Timeout, h.Connect, h.RetryFor = s.NodeTimeout, s.connectTimeout, max(s.RetryFor, 0)
 	h.Fencing, h.RestartGuard, h.LossGuard = s.Fencing, s.RestartGuard, s.LossGuard
 	if s.drift != nil {
 		h.Drift = s.drift.Factor

@@ -49,7 +49,7 @@ func (c *checker) validity() check.Outcome {
 	rate := c.scenario.clockRate()
 	if slices.ContainsFunc(c.claims, func(claim explain.Claim) bool { return claim.Excess() > 0 }) {
 		claim, explanation, breach := explain.Overstated(c.Intervals, c.transcript, c.claims)
-		text := fmt.Sprintf("%s claimed %s more than its keys can last at a clock rate of %v", history.Owner(claim.Client), humanize.Length(claim.Excess()), rate)
+		text := fmt.Sprintf("%s claimed %s more than its keys last at clock rate %v", history.Owner(claim.Client), humanize.Length(claim.Excess()), rate)
 		c.mark(claim.Call, text, explanation)
 		c.breaches = append(c.breaches, breach)
 		return validity.is(check.Failed, text)

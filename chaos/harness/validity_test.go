@@ -26,7 +26,7 @@ func TestTheScenariosClockRateSetsTheAllowance(t *testing.T) {
 	fast.Rate = 1.03
 	r := simulate(t, harness.Config{Scenario: requiringValidity(fast), Driver: lock})
 	assert.Equal(t, harness.Fail, r.Verdict)
-	assert.Regexp(t, `^validity: client-\d claimed 91\d µs more than its keys can last at a clock rate of 1\.03; the scenario breaks assumption A1`, r.Reason)
+	assert.Regexp(t, `^validity: client-\d claimed 91\d µs more than its keys last at clock rate 1\.03; the scenario breaks assumption A1`, r.Reason)
 	assert.Zero(t, r.Summary.Counts.Overlaps, "the check needs no race")
 	assert.Len(t, r.Checks, 7, "a clock that is too fast is not the lock's mistake")
 }

@@ -18,7 +18,7 @@ func evidence(h *history.Header, s *check.Stats) string {
 	setup := fmt.Sprintf("on %s (%s), with a TTL of %s and a node timeout of %s",
 		humanize.Plural(h.Nodes, "node"), report.Servers(h), report.TTLs(h), humanize.Length(h.Timeout))
 	exclusion := fmt.Sprintf("none of %s overlapped despite %s", humanize.Plural(s.Grants, "grant"), survivedFaults(h, s))
-	validity := "every validity ended at least " + humanize.Length(s.Margin.Smallest) + " before its keys expired"
+	validity := "no validity outlasted its keys, with a smallest margin of " + humanize.Length(s.Margin.Smallest)
 	return fmt.Sprintf("%s, %s, and %s (seed %d)", setup, exclusion, validity, h.Seed)
 }
 

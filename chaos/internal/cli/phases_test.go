@@ -46,7 +46,7 @@ func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 	require.Contains(t, out, "Plan high-rtt, seed 1 (assumptions hold): no violation")
 	require.Contains(t, out, "Plan clock-jump, seed 1 (assumption broken): expected violation\n")
 	require.Contains(t, out, "skewed clock")
-	require.Regexp(t, `PASS: on 5 nodes .* every validity ended at least .* before its keys expired`, out)
+	require.Regexp(t, `PASS: on 5 nodes .* no validity outlasted its keys`, out)
 	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)
 	require.Equal(t, "clock-jump", summary(t, filepath.Join(folder, "clock-jump")).Plan)
 	requireAcquisitionMetrics(t, out)
@@ -115,6 +115,6 @@ func TestTheDefaultRunPassesWithAnyTTLAndEndsWithItsEvidence(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, exitPass, o.status, o.reason)
 		require.Regexp(t, `^on 3 nodes \(.+\), with a TTL of `+ttl+` and a node timeout of 20 ms, none of \d+ grants overlapped `+
-			`despite \d+ faults \(kill\) and clocks that ran 1% fast, and every validity ended at least [\d.]+ ms before its keys expired \(seed 1\)$`, o.evidence)
+			`despite \d+ faults \(kill\) and clocks that ran 1% fast, and no validity outlasted its keys, with a smallest margin of [\d.]+ ms \(seed 1\)$`, o.evidence)
 	}
 }

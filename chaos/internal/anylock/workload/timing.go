@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
@@ -13,36 +12,43 @@ import (
 // when its fault starts. It returns the step's nodes and that client, or no targets if there is
 // no holder within the recovery limit.
 func (r *run) holder(ctx context.Context, s *plan.Step) (nodes, clients []int) {
-	var number int
-	if !r.until(ctx, r.Recovery, func() bool { number = r.holderWithin(0.5); return number != 0 }) {
-		return nil, nil
-	}
-	return s.Nodes, []int{number}
+	r.until(ctx, r.Recovery, func() bool {
+		if number := r.holderWith(0.5, 0); number != 0 {
+			nodes, clients = s.Nodes, []int{number}
+		}
+		return clients != nil
+	})
+	return nodes, clients
 }
 
 // awaitHold delays the first injection of a server's fault if it would fall between two holds, or at
 // the end of one. The delay is at most one hold, and repetitions keep their spacing.
 func (r *run) awaitHold(ctx context.Context, s *plan.Step) {
 	fault, _ := plan.Find(s.Fault)
+	isOfServers := fault.On == plan.Servers || fault.On == plan.ServerClocks
 	isRepetition := slices.ContainsFunc(r.Plan.Steps, func(other plan.Step) bool {
 		return other.At < s.At && other.Fault == s.Fault && other.Size() == s.Size()
 	})
-	if isRepetition || fault.On != plan.Servers && fault.On != plan.ServerClocks {
+	if !isOfServers || isRepetition {
 		return
 	}
-	r.until(ctx, r.Plan.Traffic.Hold.Max, func() bool { return r.holderWithin(0.9) != 0 })
+
+	longestHold := r.Plan.Traffic.Hold.Max
+	var downtime time.Duration
+	if s.Fault == plan.RestartForget && s.For < longestHold { // the hold should last until the node is back
+		downtime = s.For
+	}
+	r.until(ctx, longestHold, func() bool { return r.holderWith(0.1, downtime) != 0 })
 }
 
-// holderWithin returns the number of a client that has used less than the given share of its hold, or 0.
-func (r *run) holderWithin(share float64) (number int) {
+// holderWith returns the number of a client whose hold will last for more than the given share of its
+// length plus extra, or 0.
+func (r *run) holderWith(share float64, extra time.Duration) (number int) {
 	for i := range r.clients {
-		if hold := r.clients[i].Load().planned.Load(); hold != nil && isWithin(*hold, share, r.Log.Now()) {
+		hold := r.clients[i].Load().planned.Load()
+		if hold != nil && float64(hold.To-r.Log.Now()-extra) > share*float64(hold.Length()) {
 			number = i + 1
 		}
 	}
 	return number
-}
-
-func isWithin(hold history.Span, share float64, now time.Duration) bool {
-	return float64(now-hold.From) < share*float64(hold.Length())
 }

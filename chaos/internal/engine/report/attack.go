@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -101,12 +100,8 @@ func where(episodes []history.Episode) string {
 		all  []int
 	}{{"client", clients}, {"node", nodes}} {
 		slices.Sort(of.all)
-		switch all := slices.Compact(of.all); len(all) {
-		case 0:
-		case 1:
-			parts = append(parts, fmt.Sprintf("%s %d", of.noun, all[0]))
-		default:
-			parts = append(parts, of.noun+"s "+humanize.Numbers(all))
+		if len(of.all) > 0 {
+			parts = append(parts, humanize.Numbered(of.noun, slices.Compact(of.all)))
 		}
 	}
 	return humanize.Listed(parts)

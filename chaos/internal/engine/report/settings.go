@@ -15,6 +15,7 @@ import (
 type Settings struct {
 	TTL     Range     `json:"ttl_ms"`
 	Options *Options  `json:"options,omitempty"` // nil if the lock under test chooses its own
+	Passed  []string  `json:"passed,omitempty"`  // the options that a scenario has passed to a command, which may ignore them
 	Servers []string  `json:"servers,omitempty"` // each node's kind and version
 	Version string    `json:"version,omitempty"` // of this project
 	Date    time.Time `json:"date,omitzero"`     // when the run ended
@@ -26,7 +27,7 @@ type Settings struct {
 // Options are the options of the clients of package redlock. A guard or RetryFor of zero is off.
 type Options struct {
 	NodeTimeout    float64 `json:"node_timeout_ms"`
-	ConnectTimeout float64 `json:"connect_timeout_ms,omitempty"` // zero if the history does not record it
+	ConnectTimeout float64 `json:"connect_timeout_ms"`
 	RetryFor       float64 `json:"retry_for_ms"`
 	RestartGuard   float64 `json:"restart_guard_ms"`
 	LossGuard      float64 `json:"loss_guard_ms"`
@@ -36,13 +37,34 @@ type Options struct {
 
 func settingsOf(h *history.Header) Settings {
 	s := Settings{TTL: ttlRange(h), Servers: h.Servers, Version: h.Version, Date: h.Date, Conditions: conditions(h)}
-	if h.Timeout > 0 {
-		s.Options = &Options{
-			NodeTimeout: millis(h.Timeout), ConnectTimeout: millis(h.Connect), RetryFor: millis(max(h.RetryFor, 0)),
-			RestartGuard: millis(h.RestartGuard), LossGuard: millis(h.LossGuard), Fencing: h.Fencing, Drift: h.Drift,
-		}
+	if isOtherLock := h.Connect == 0; isOtherLock {
+		s.Passed = passedOptions(h)
+		return s
+	}
+
+	s.Options = &Options{
+		NodeTimeout: millis(h.Timeout), ConnectTimeout: millis(h.Connect), RetryFor: millis(max(h.RetryFor, 0)),
+		RestartGuard: millis(h.RestartGuard), LossGuard: millis(h.LossGuard), Fencing: h.Fencing, Drift: h.Drift,
 	}
 	return s
+}
+
+// passedOptions describes the options that are set in the header.
+func passedOptions(h *history.Header) (all []string) {
+	add := func(name string, value time.Duration) {
+		if value > 0 {
+			all = append(all, name+" "+humanize.Length(value))
+		}
+	}
+	add("node timeout", h.Timeout)
+	add("outage retries", h.RetryFor)
+	add("restart guard", h.RestartGuard)
+	add("loss guard", h.LossGuard)
+
+	if h.Fencing {
+		all = append(all, "fencing")
+	}
+	return all
 }
 
 func ttlRange(h *history.Header) Range {

@@ -28,6 +28,7 @@ func describeRuns(runs []*Summary) tested {
 		nodes      []int
 		clients    Range
 		options    []*Options
+		passed     []string
 		servers    []string
 		conditions []string
 		date       time.Time
@@ -37,6 +38,7 @@ func describeRuns(runs []*Summary) tested {
 		ttl = ttl.union(s.TTL)
 		nodes = append(nodes, run.Nodes)
 		clients = clients.union(rangeOf(float64(run.Clients)))
+		passed = append(passed, s.Passed...)
 		servers = append(servers, s.Servers...)
 		conditions = append(conditions, s.Conditions...)
 		if s.Options != nil {
@@ -48,10 +50,14 @@ func describeRuns(runs []*Summary) tested {
 	}
 
 	first := runs[0]
+	lock := cmp.Or(first.Lock, "redlock")
+	if len(passed) > 0 {
+		lock += ", which was asked for " + humanize.Listed(distinct(passed))
+	}
 	timeouts, guards := describeOptions(options)
 	return tested{
 		Settings: []fact{
-			{"Lock", cmp.Or(first.Lock, "redlock")},
+			{"Lock", lock},
 			{"Nodes", anyOf(nodes, humanize.Thousands) + ", with " + clients.format(number) + " clients"},
 			{"TTL", ttl.format(length)},
 			{"Timeouts", timeouts},
@@ -84,11 +90,10 @@ func describeOptions(all []*Options) (timeouts, guards string) {
 		fencing = append(fencing, map[bool]string{true: "on", false: "off"}[o.Fencing])
 	}
 
-	timeouts = "node timeout " + values(func(o *Options) float64 { return o.NodeTimeout }, length)
-	if all[0].ConnectTimeout > 0 {
-		timeouts += ", connect timeout " + values(func(o *Options) float64 { return o.ConnectTimeout }, length)
-	}
-	timeouts += ", outage retries " + values(func(o *Options) float64 { return o.RetryFor }, lengthOrOff)
+	timeouts = fmt.Sprintf("node timeout %s, connect timeout %s, outage retries %s",
+		values(func(o *Options) float64 { return o.NodeTimeout }, length),
+		values(func(o *Options) float64 { return o.ConnectTimeout }, length),
+		values(func(o *Options) float64 { return o.RetryFor }, lengthOrOff))
 
 	guards = fmt.Sprintf("restart guard %s, loss guard %s, fencing %s, drift allowance %s",
 		values(func(o *Options) float64 { return o.RestartGuard }, lengthOrOff),

@@ -78,16 +78,16 @@ func TestThePageSaysWhatWasTested(t *testing.T) {
 
 func TestTheOptionsOfAnotherLockAreUnknownAndNotOff(t *testing.T) {
 	path, run := t.TempDir(), configured()
-	run.History.Timeout = 0
+	run.History.Timeout, run.History.Connect = 0, 0
 
 	assert.Regexp(t, `Timeouts chosen by the lock.* Guards chosen by the lock`, statement(t, publish(t, path, run)))
 	assert.NotContains(t, read(t, path, report.SummaryFile), "guard")
 }
 
-func TestAConnectTimeoutThatWasNotRecordedIsNotShown(t *testing.T) {
+func TestTheOptionsThatACommandMayIgnoreAreShownAsARequest(t *testing.T) {
 	run := configured()
 	run.History.Connect = 0
-	assert.Contains(t, statement(t, publish(t, t.TempDir(), run)), "node timeout 20 ms, outage retries off")
+	assert.Contains(t, statement(t, publish(t, t.TempDir(), run)), "which was asked for fencing, node timeout 20 ms and restart guard 2 s")
 }
 
 func TestAnIndexSaysWhatAllButItsAuxiliarySectionsTested(t *testing.T) {
