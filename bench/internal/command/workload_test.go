@@ -62,6 +62,15 @@ func lastTable(out string) string {
 	return strings.Join(strings.Fields(table), " ")
 }
 
+// Three hosts send two commands to the node every 10 s, which makes 1,555,200 in 30 days.
+func TestTheBillForPingHardlyDependsOnTheRateOfRareJobs(t *testing.T) {
+	for _, rate := range []string{"1/day", "1/h"} {
+		status, out, _ := runWorkload(t, "-masters 1 -job 1s -hosts 3 -ping 10s -rate "+rate)
+		require.Equal(t, command.AsPredicted, status, out)
+		assert.Regexp(t, `1,55\d,\d{3} 1,5[56]\d,\d{3}`, lastTable(out), rate)
+	}
+}
+
 func TestTheSummarySaysWhichTimersItCounts(t *testing.T) {
 	const once = "-job 1s -rate 2/5m -hosts 3 -contenders skip -tick 1m"
 	for args, want := range map[string]string{

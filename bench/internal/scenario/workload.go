@@ -50,6 +50,9 @@ type workloadRun struct {
 	rows   []workloadRow
 }
 
+// interval returns the time between the workload's jobs. The sample's interval may be shorter.
+func (r *workloadRun) interval() time.Duration { return r.Workload.Workload.Interval }
+
 // A workloadRow holds the results for one node count.
 type workloadRow struct {
 	workload.Result
@@ -171,10 +174,10 @@ func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
 		divisor float64
 	}{
 		{" per job", report.Number, divisor},
-		{"/s", report.Rate, divisor * r.sample.Interval.Seconds()},
-		{" per day", report.Number, divisor * r.sample.Interval.Hours() / 24},
+		{"/s", report.Rate, divisor * r.interval().Seconds()},
+		{" per day", report.Number, divisor * r.interval().Hours() / 24},
 	}
-	if r.sample.Interval < time.Minute {
+	if r.interval() < time.Minute {
 		columns = columns[:2]
 	}
 	for _, per := range columns {
@@ -195,7 +198,7 @@ func (r *workloadRun) reportNetwork() {
 	r.note("Bytes go into and out of all nodes, and exclude TCP and TLS overhead.")
 	r.note("Availability is computed for nodes that are independently down %.4g%% of the time.", 100*r.Workload.Down)
 	for _, row := range r.rows {
-		m, seconds, available := row.measured, r.sample.Interval.Seconds(), cost.Availability(row.nodes, r.Workload.Down)
+		m, seconds, available := row.measured, r.interval().Seconds(), cost.Availability(row.nodes, r.Workload.Down)
 		r.Add(
 			row.sample("", "in per job", report.Bytes, m.BytesIn),
 			row.sample("", "out per job", report.Bytes, m.BytesOut),
@@ -240,7 +243,7 @@ func (r *workloadRun) reportSummary() {
 
 	for _, row := range r.rows {
 		tolerated := row.nodes - quorum.Majority(row.nodes)
-		rate := row.measured.Received / r.sample.Interval.Seconds()
+		rate := row.measured.Received / r.interval().Seconds()
 		r.Add(
 			row.sample("", "failures tolerated", report.Number, float64(tolerated)),
 			row.sample("", "commands/s in all", report.Rate, withoutFloatError(rate)),
@@ -256,7 +259,7 @@ func (r *workloadRun) reportSummary() {
 
 // per30Days converts commands per job to a whole number of commands per 30 days.
 func (r *workloadRun) per30Days(perJob float64) float64 {
-	return math.Round(perJob * 30 * 24 / r.sample.Interval.Hours())
+	return math.Round(perJob * 30 * 24 / r.interval().Hours())
 }
 
 // withoutFloatError rounds the result of a division, so that equal counts are formatted alike.
