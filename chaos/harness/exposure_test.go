@@ -68,12 +68,16 @@ func TestAFaultThatCouldNotBreakTheLockIsInconclusiveUntilTheAdviceIsFollowed(t 
 			advice: "flush never met a held lock, so raise hold or repeat the fault", after: harness.Fail,
 		},
 		{
+			fault: harness.Fault{Name: "flush", At: 250 * ms, Nodes: "all"}, hold: harness.Span{Min: 190 * ms, Max: 190 * ms},
+			advice: "no hold was long enough for flush, so raise hold above 600 ms", after: harness.Fail,
+		},
+		{
 			fault: harness.Fault{Name: "kill", At: 300 * ms, For: second, Nodes: "all"}, hold: tiny,
 			advice: "kill never met a held lock, so raise hold or repeat the fault", after: harness.Pass,
 		},
 		{
 			fault: harness.Fault{Name: "restart-forget", At: 2 * second, For: 2 * second, Nodes: "all"}, hold: usual,
-			advice: "no hold was long enough for restart-forget, so raise hold above 2 s", after: harness.Fail,
+			advice: "no hold was long enough for restart-forget, so raise hold above 6.6 s", after: harness.Fail,
 		},
 		{
 			fault: harness.Fault{Name: "clock-jump", At: second, By: 7 * second, Nodes: "all"}, hold: usual,
@@ -91,7 +95,7 @@ func TestAFaultThatCouldNotBreakTheLockIsInconclusiveUntilTheAdviceIsFollowed(t 
 		t.Run(test.fault.Name, func(t *testing.T) {
 			s := withFaults(test.fault)
 			s.Hold, s.Expect, s.Clients, s.Duration = test.hold, test.expect, 2, 7*second
-			lock := flaws{latency: time.Microsecond, slowStart: 200 * ms}.driver // tiny holds leave the lock free
+			lock := flaws{latency: time.Microsecond, slowStart: 200 * ms}.driver // an acquisition outlasts the short holds
 			r := simulate(t, harness.Config{Scenario: s, Driver: lock, Seed: 1})
 			assert.Equal(t, harness.Inconclusive, r.Verdict)
 			assert.Contains(t, r.Reason, test.advice)

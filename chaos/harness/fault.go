@@ -18,19 +18,21 @@ import (
 // Faults of a server's state, such as "kill", "pause" and "flush", cannot overlap on one node.
 // "evict", "lose-fences" and the client clock faults work only with the driver [Redlock].
 //
-// A run is inconclusive unless each fault could have broken the lock. One injection with the same
-// "by", "rate" and number of targets is enough:
+// A run is inconclusive unless each fault meets the lock as follows. One injection with the same "by",
+// "rate" and number of targets is enough.
 //
 //   - A fault of the network must not end before the first grant.
 //   - A fault of a server or its clock must meet a hold. The first injection waits for a holder, for
 //     at most Hold.Max.
-//   - For "restart-forget", the hold must last until the node is back, unless that takes over a TTL.
-//   - For a clock fault that can break the lock, the hold must last until its keys can expire. The
-//     check "validity" replaces such a hold for "clock-rate".
+//   - After a loss of keys, the hold must go on until the node is back, and then for as long as the
+//     fastest acquisition of the run took. That does not apply if the node stays down for over a TTL.
+//   - For a clock fault that can break the lock, the hold must last until the keys of its acquisition
+//     can expire. The check "validity" replaces such a hold for "clock-rate".
 //   - A fault of a client must meet that client's hold. A crash also counts during the client's call,
 //     or during another fault.
 //
-// A hold that the lock ends by itself is always long enough.
+// A hold that the lock ends by itself is always long enough. The harness does not judge whether a fault
+// is large enough, or hits enough nodes, to be worth testing.
 //
 // In a scenario, a connection that has lost a message to "partition", "drop-request" or "drop-reply" is
 // closed when that fault ends. After [Cluster.Inject], such a connection stays silent.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
@@ -62,6 +63,8 @@ func newDefaultMode(f *flags) (mode, error) {
 			return nil, unknownFault(name)
 		case fault.Drawn == plan.ByName:
 			return nil, fmt.Errorf("-faults %s: not part of the default run; plans that use it: %s", name, strings.Join(plansWith(name), ", "))
+		case f.backend.name == "urls" && cluster.CanURLs(name) != nil: // before the user is asked to confirm the run
+			return nil, fmt.Errorf("-faults: %w", cluster.CanURLs(name))
 		}
 	}
 
@@ -218,8 +221,8 @@ func (m defaultMode) runPhases(ctx context.Context, attack, broken *plan.Plan) (
 func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
 	maker, _ := catalog.Named("high-rtt")
 	p := maker.Make(m.seed, m.nodes)
-	fmt.Fprintf(m.out, "\n== Phase 1b: round trips of up to %v must not cause false outages (simulated time)\n",
-		2*p.Network.Delay.Max)
+	fmt.Fprintf(m.out, "\n== Phase 1b: round trips of up to %v must not cause outages with a %v timeout (simulated)\n",
+		2*p.Network.Delay.Max, p.ClientTimeout())
 	wire := runner{console: m.console, backend: backend{name: "wire"}}
 	return wire.runPlan(ctx, &p, m.seed, m.folder+"/"+p.Name)
 }

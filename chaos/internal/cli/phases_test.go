@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/assumptions"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
@@ -116,5 +117,24 @@ func TestTheDefaultRunPassesWithAnyTTLAndEndsWithItsEvidence(t *testing.T) {
 		require.Equal(t, exitPass, o.status, o.reason)
 		require.Regexp(t, `^on 3 nodes \(.+\), with a TTL of `+ttl+` and a node timeout of 20 ms, none of \d+ grants overlapped `+
 			`despite \d+ faults \(kill\) and clocks that ran 1% fast, and no validity outlasted its keys, with a smallest margin of [\d.]+ ms \(seed 1\)$`, o.evidence)
+	}
+}
+
+// With the fast clock, each claim is almost a TTL too long.
+func TestARealTimeRunComparesEachValidityWithTheWritesOfItsLock(t *testing.T) {
+	t.Parallel()
+	for rate, want := range map[float64]check.Status{1: check.Passed, 100: check.Failed} {
+		maker, _ := catalog.Named("calm")
+		p := maker.Make(1, 3)
+		p.Length, p.Floors, p.NodeTimeout = 200*time.Millisecond, history.Floors{}, 500*time.Millisecond
+		p.TTLs, p.NodeRates, p.Traffic.Abandon = []time.Duration{2 * time.Second}, []float64{rate}, 0
+
+		r := runner{console: console{io.Discard, io.Discard}, backend: backend{name: "embedded"}}
+		h, err := r.record(t.Context(), &p, 1)
+		require.NoError(t, err)
+
+		checks := check.Judge(h, p.Floors).Checks
+		validity := checks[slices.IndexFunc(checks, func(o check.Outcome) bool { return o.Name == "validity" })]
+		require.Equal(t, want, validity.Status, validity.Detail)
 	}
 }

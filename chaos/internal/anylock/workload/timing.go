@@ -21,8 +21,8 @@ func (r *run) holder(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	return nodes, clients
 }
 
-// awaitHold delays the first injection of a server's fault if it would fall between two holds, or at
-// the end of one. The delay is at most one hold, and repetitions keep their spacing.
+// awaitHold delays the first injection of a server's fault if it would fall between two holds, or too
+// late in one. The delay is at most one hold, and repetitions keep their spacing.
 func (r *run) awaitHold(ctx context.Context, s *plan.Step) {
 	fault, _ := plan.Find(s.Fault)
 	isOfServers := fault.On == plan.Servers || fault.On == plan.ServerClocks
@@ -34,11 +34,14 @@ func (r *run) awaitHold(ctx context.Context, s *plan.Step) {
 	}
 
 	longestHold := r.Plan.Traffic.Hold.Max
-	var downtime time.Duration
-	if s.Fault == plan.RestartForget && s.For < longestHold { // the hold should last until the node is back
-		downtime = s.For
+	share, downtime := 0.1, time.Duration(0)
+	switch {
+	case fault.Instant: // a second client needs the rest of the hold to get in
+		share = 0.5
+	case s.Fault == plan.RestartForget && s.For < longestHold: // the hold should last until the node is back
+		share, downtime = 0.25, s.For
 	}
-	r.until(ctx, longestHold, func() bool { return r.holderWith(0.1, downtime) != 0 })
+	r.until(ctx, longestHold, func() bool { return r.holderWith(share, downtime) != 0 })
 }
 
 // holderWith returns the number of a client whose hold will last for more than the given share of its

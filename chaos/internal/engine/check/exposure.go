@@ -60,19 +60,19 @@ func (x *index) whyHarmless(episodes []*history.Episode, isValidityChecked bool)
 		return ""
 	}
 
-	var needed time.Duration
+	var need holdNeed
 	for _, e := range episodes {
 		for _, hold := range x.holdsDuring(e) {
-			needed = x.neededHold(e, hold.TTL, isValidityChecked)
-			if isLongEnough(hold, e, needed) {
+			need = x.neededHold(e, hold.TTL, isValidityChecked)
+			if need.isMetBy(hold, e) {
 				return ""
 			}
 		}
 	}
 
 	switch {
-	case needed > 0:
-		return fmt.Sprintf("no hold was long enough for %s, so raise hold above %s", first.Fault, humanize.Length(needed))
+	case need.advice() > 0:
+		return fmt.Sprintf("no hold was long enough for %s, so raise hold above %s", first.Fault, humanize.Length(need.advice()))
 	case first.OfClient():
 		return first.Fault + " never hit the holder, so set clients to holder"
 	}
@@ -113,30 +113,53 @@ func (x *index) holdsDuring(e *history.Episode) (holds []*history.Belief) {
 	return holds
 }
 
-// neededHold returns how long a hold must last before an episode lets a second client acquire the lock.
-func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChecked bool) time.Duration {
+// A holdNeed says how long a hold must last before a fault lets a second client acquire the lock.
+type holdNeed struct {
+	total time.Duration
+	rest  time.Duration // if not zero, the hold must go on for this long after the fault begins
+}
+
+// neededHold returns what an episode needs of a hold with the given TTL.
+func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChecked bool) holdNeed {
+	loss := plan.LossOf(e.Fault)
 	switch size := e.Size; {
-	case restartsEmpty(e) && e.Length() <= ttl: // the node must be back
-		return e.Length()
-	case e.Fault == plan.ClockJump && size.By > 0, e.Fault == plan.ClockStrobe:
-		return max(ttl-size.By.Abs(), 0)
+	case loss == plan.LossOfAll, loss == plan.LossOfLocks, loss == plan.LossAtRestart && e.Length() <= ttl:
+		return holdNeed{rest: e.Length() + x.fastestGrant()}
+	case e.Fault == plan.ClockJump && size.By > 0:
+		return holdNeed{total: ttl - size.By, rest: e.Length() + x.fastestGrant()}
+	case e.Fault == plan.ClockStrobe:
+		return holdNeed{total: ttl - size.By.Abs()}
 	case e.Fault == plan.ClockRate && size.Rate > 1 && !x.isWithinDrift(size.Rate) && !isValidityChecked:
 		gained := time.Duration((size.Rate - 1) * float64(e.Length()))
-		return max(time.Duration(float64(ttl)/size.Rate), ttl-gained)
+		return holdNeed{total: max(time.Duration(float64(ttl)/size.Rate), ttl-gained)}
 	case e.Fault == plan.ClientClockJump && size.By < 0, e.Fault == plan.ClientClockRate && size.Rate < 1-x.Drift:
-		return ttl // the keys expire on time, and the holder notices too late
+		return holdNeed{total: ttl} // the keys expire on time, and the holder notices too late
 	}
-	return 0
+	return holdNeed{}
 }
 
-func restartsEmpty(e *history.Episode) bool { return plan.LossOf(e.Fault) == plan.LossAtRestart }
-
-// isLongEnough reports whether a hold that met the episode has lasted for the needed time. A hold that the
-// lock itself has ended counts too, because that is how a lock protects its holder.
-func isLongEnough(hold *history.Belief, e *history.Episode, needed time.Duration) bool {
-	endedByLock := hold.Ended == history.Lost || hold.Ended == ""
-	if needed > 0 && restartsEmpty(e) { // the node must have had the key
-		return hold.From <= e.From && (endedByLock || hold.To >= e.To)
+// fastestGrant returns the shortest time in which a client has acquired a lock.
+func (x *index) fastestGrant() time.Duration {
+	fastest := x.End
+	for i := range x.Beliefs {
+		if b := &x.Beliefs[i]; b.Grant {
+			fastest = min(fastest, b.From-b.Asked)
+		}
 	}
-	return endedByLock || hold.Length() >= needed
+	return fastest
 }
+
+// isMetBy reports whether a hold that met the episode was long enough. A hold that the lock itself has
+// ended counts too, because that is how a lock protects its holder.
+func (n holdNeed) isMetBy(hold *history.Belief, e *history.Episode) bool {
+	switch {
+	case n.rest > 0 && hold.From > e.From: // its keys were set after the loss
+		return false
+	case hold.Ended == history.Lost, hold.Ended == "":
+		return true
+	}
+	return hold.Length() >= n.total && (n.rest == 0 || hold.To >= e.From+n.rest)
+}
+
+// advice returns a length of hold that meets the need, even if the fault begins in the middle of the hold.
+func (n holdNeed) advice() time.Duration { return max(n.total, 3*n.rest) }

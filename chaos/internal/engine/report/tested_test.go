@@ -78,7 +78,8 @@ func TestThePageSaysWhatWasTested(t *testing.T) {
 
 func TestTheOptionsOfAnotherLockAreUnknownAndNotOff(t *testing.T) {
 	path, run := t.TempDir(), configured()
-	run.History.Timeout, run.History.Connect = 0, 0
+	h := run.History
+	h.Timeout, h.Connect, h.RestartGuard, h.Fencing = 0, 0, 0, false
 
 	assert.Regexp(t, `Timeouts chosen by the lock.* Guards chosen by the lock`, statement(t, publish(t, path, run)))
 	assert.NotContains(t, read(t, path, report.SummaryFile), "guard")

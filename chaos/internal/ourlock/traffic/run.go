@@ -51,7 +51,7 @@ func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.Hist
 	if err == nil {
 		err = r.attackAndHeal(ctx)
 	}
-	r.stop(incarnation.Leave)
+	r.stop(ctx, incarnation.Leave)
 	if err == nil {
 		err = r.calm(ctx)
 	} else {
@@ -166,18 +166,32 @@ func (r *run) calm(ctx context.Context) error {
 }
 
 // stop ends the round and waits for the workers to release their locks. Afterwards it calls the
-// given function for each client that has not crashed.
-func (r *run) stop(then func(incarnation)) {
+// given function for each client that has not crashed. If ctx ends, it crashes the clients instead,
+// because their holds and waits can last for several TTLs.
+func (r *run) stop(ctx context.Context, then func(incarnation)) {
 	r.End()
 	r.mu.Lock()
 	living, crashed := slices.Clone(r.clients), r.crashed
 	r.crashed = nil
 	r.mu.Unlock()
+
+	aborted := make(chan struct{})
+	cancelAbort := context.AfterFunc(ctx, func() {
+		defer close(aborted)
+		for _, c := range living {
+			_ = c.Crash() // a process may have exited already
+		}
+	})
+
 	var all sync.WaitGroup
 	for _, c := range slices.Concat(living, crashed) {
 		all.Go(c.Rest)
 	}
 	all.Wait()
+	if !cancelAbort() {
+		<-aborted
+		return
+	}
 
 	// The checks expect a client to clean up for as long as any worker is running.
 	for _, c := range living {

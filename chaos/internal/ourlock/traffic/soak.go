@@ -48,7 +48,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		if err == nil {
 			err = r.attackAndHeal(ctx)
 		}
-		r.stop(func(incarnation) {})
+		r.stop(ctx, func(incarnation) {})
 		if err == nil {
 			err = r.calm(ctx)
 		}
@@ -69,7 +69,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		r.Attempts.Store(0)
 		err = judge(round)
 	}
-	r.stop(incarnation.Leave)
+	r.stop(ctx, incarnation.Leave)
 	r.stalls.Stop()
 	if closing := c.Close(); err == nil {
 		err = closing
