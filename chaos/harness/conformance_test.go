@@ -127,6 +127,14 @@ func TestAnOverwritingExtensionFailsEvenIfTheLockChecksItsValidityFirst(t *testi
 	wrongLock{rule: rules.Ownership, evidence: `sent SET before this hold began\. It arrived 1\.4 s later, and overwrote`}.assertBlamed(t, []rules.Run{runOf(r)})
 }
 
+func TestALockThatDropsTheNodesThatWereDownAtItsStartIsToldSo(t *testing.T) {
+	lock := textbook{mistake: dropsUnreachable, nodeTimeout: 50 * ms, simulated: true}
+	r := simulate(t, harness.Config{Scenario: shipped(t, "restarted-client"), Driver: lock.driver, Seed: 1})
+	assert.Equal(t, harness.Inconclusive, r.Verdict, r.Reason)
+	require.NotNil(t, r.Summary.Explanation)
+	assert.Contains(t, r.Summary.Explanation.Text, "client-1 no longer asked nodes 3-5, which had no fault")
+}
+
 func TestTheCorrectLockPassesEveryRule(t *testing.T) {
 	skipLongSimulation(t)
 	lock := textbook{mistake: noMistake, nodeTimeout: 500 * ms, simulated: true}

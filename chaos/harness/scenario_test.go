@@ -397,3 +397,14 @@ func TestAnEncodedScenarioLoadsUnchanged(t *testing.T) {
 		assert.Equal(t, s, again)
 	}
 }
+
+func TestRetryForReachesACommandInItsOwnSpelling(t *testing.T) {
+	for value, want := range map[string]string{"2s": "REDLOCK_RETRY_FOR=2s", "-1s": "REDLOCK_RETRY_FOR=0s"} {
+		s, err := load(t, "{redlock: {retry_for: "+value+"}, faults: []}")
+		require.NoError(t, err)
+		assert.Equal(t, []string{want}, s.Redlock.environment())
+	}
+
+	_, err := load(t, "{redlock: {retry_for: 0s}, faults: []}")
+	assert.ErrorContains(t, err, "write -1s to turn the retries off")
+}

@@ -42,6 +42,7 @@ const (
 	sharedToken           mistake = "one token for all clients"
 	waitersRenew          mistake = "PEXPIRE even if SETNX fails"
 	neverReconnects       mistake = "no new connection after an error"
+	dropsUnreachable      mistake = "never asks the nodes that were down at the start"
 	grantsWithoutValidity mistake = "no check of the validity in acquiring"
 	extendAlwaysSucceeds  mistake = "no check of the votes in extending"
 )
@@ -117,6 +118,12 @@ func (t textbook) driver(ctx context.Context, nodes []driver.Node) (driver.Locke
 	switch {
 	case t.mistake == quorumOfReachable:
 		l.nodes = reachable
+	case t.mistake == dropsUnreachable:
+		for _, n := range l.nodes {
+			if !slices.Contains(reachable, n) {
+				n.dial = func(context.Context) (net.Conn, error) { return nil, errors.New("dropped") }
+			}
+		}
 	case t.variant == needsQuorumToStart && len(reachable) < quorum.Majority(len(nodes)):
 		closeNodes()
 		return nil, errors.New("too few nodes are up")
