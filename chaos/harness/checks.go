@@ -79,7 +79,8 @@ func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
 	c.stalls = rec.stalls
 	c.work = rec.work
 	if !c.work.IsCommand && !c.work.AssumesValidity {
-		c.claims = explain.Claims(c.Intervals, c.transcript, s.clockRate())
+		// A lock cannot know when a clock runs fast, so all its claims must allow for the highest rate.
+		c.claims = explain.Claims(c.Intervals, c.transcript, p.HighestNodeRate())
 	}
 
 	// A client that pauses between two calls still wants the lock.

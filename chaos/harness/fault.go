@@ -24,14 +24,14 @@ import (
 //   - A fault of the network must not end before the first grant.
 //   - A fault of a server or its clock must meet a hold. The first injection waits for a holder, for
 //     at most Hold.Max.
-//   - After a loss of keys, the hold must go on until the node is back, and then for as long as the
-//     fastest acquisition of the run took. That does not apply if the node stays down for over a TTL.
+//   - After a loss of keys, the hold must outlast the fault by the time of the run's fastest
+//     acquisition, unless the node stays down for over a TTL.
 //   - For a clock fault that can break the lock, the hold must last until the keys of its acquisition
 //     can expire. The check "validity" replaces such a hold for "clock-rate".
 //   - A fault of a client must meet that client's hold. A crash also counts during the client's call,
 //     or during another fault.
 //
-// A hold that the lock ends by itself is always long enough. The harness does not judge whether a fault
+// A hold whose lock expires or is lost is always long enough. The harness does not judge whether a fault
 // is large enough, or hits enough nodes, to be worth testing.
 //
 // In a scenario, a connection that has lost a message to "partition", "drop-request" or "drop-reply" is

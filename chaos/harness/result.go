@@ -21,7 +21,7 @@ type Verdict string
 const (
 	Pass         Verdict = "PASS"         // no check failed, or the expected violation was found
 	Fail         Verdict = "FAIL"         // a check failed, or the expected violation was not found
-	Inconclusive Verdict = "INCONCLUSIVE" // the faults or the clients did too little, or the machine stalled
+	Inconclusive Verdict = "INCONCLUSIVE" // too little activity, a fault that could not break the lock, or a stall
 )
 
 // A Result is the result of a run.
@@ -31,8 +31,8 @@ type Result struct {
 
 	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
 	// "activity" and "expiry". Then come "availability" if [Scenario.Require] has "grants",
-	// "retention" if it has "holds", "validity" if it has that or the scenario has a
-	// "clock-rate" fault, and the results of [Config.Checks].
+	// "retention" if it has "holds", "validity" under the conditions given there, and the results of
+	// [Config.Checks].
 	// The check "atomic expiry" follows only if it fails.
 	// If a failure proves that the lock breaks a rule of Redlock, a failed check follows whose name
 	// is "rule: " and that rule. If a conformance scenario could not have exposed a mistake against
@@ -85,8 +85,8 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	expectsViolation := s.Expect == expectViolation
 	// An excused failure comes first, because it says more than any other inconclusive check.
 	decision, reason := decide(safety, slices.Concat(checks.excused, others), expectsViolation)
-	isLucky := decision == check.AsPromised && p.Breaks != ""
-	if isLucky {
+	passedWithoutGuarantee := decision == check.AsPromised && p.Breaks != ""
+	if passedWithoutGuarantee {
 		reason = "no violation, for this schedule only: the scenario breaks " + p.Breaks
 	}
 	status := check.ExitStatus(decision)
@@ -120,7 +120,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		note(hint != "", hint)
 	case Fail:
 	}
-	note(r.Verdict != Inconclusive && p.Breaks != "" && !isLucky, "the scenario breaks "+p.Breaks)
+	note(r.Verdict != Inconclusive && p.Breaks != "" && !passedWithoutGuarantee, "the scenario breaks "+p.Breaks)
 	note(rec.scaled, fmt.Sprintf("scaled to a TTL of %v", s.TTL))
 	input := report.Run{
 		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),

@@ -80,8 +80,9 @@ type Scenario struct {
 	// within the lock's node timeout, and Scale does not change it. A command skips this check.
 	// If the lock sends a longer TTL as a margin, up to twice the TTL plus 1 s, the check uses that TTL.
 	// The harness sees that TTL only if it is an argument of the Redis command.
-	// A scenario with a "clock-rate" fault has this check anyway, unless it expects a violation, but
-	// then needs no delayed call.
+	//
+	// A scenario with a "clock-rate" fault checks the validity even without Require, unless it expects a
+	// violation. Only a scenario that requires "validity" needs an acquisition during a "slow" fault.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults

@@ -72,7 +72,8 @@ func (s *settings) record(h *history.Header) {
 	}
 }
 
-// warmUp returns how long a new node does not vote. Redis reports its uptime in whole seconds.
+// warmUp returns how long a new node does not vote. It adds a second, because Redis reports its uptime
+// in whole seconds.
 func (s *settings) warmUp() time.Duration {
 	if s.RestartGuard == 0 {
 		return 0

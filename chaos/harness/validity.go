@@ -14,20 +14,8 @@ import (
 // noRemaining is the reason for skipping a check that needs the validity of a driver's process.
 const noRemaining = `the driver does not support "remaining"`
 
-// clockRate returns the highest rate at which the scenario runs the clock of a node, and at least 1.
-// A lock cannot know when a clock runs fast, so all its claims must allow for that rate.
-func (s *Scenario) clockRate() float64 {
-	rate := 1.0
-	for _, f := range s.Faults {
-		if f.Name == plan.ClockRate {
-			rate = max(rate, f.Rate)
-		}
-	}
-	return rate
-}
-
-// checksValidity reports whether the run has the check "validity". Under a clock rate, that check finds
-// what an overlap would show only in a hold of almost a TTL.
+// checksValidity reports whether the run has the check "validity". A fast clock causes an overlap only
+// in a long hold, but that check detects it in every claim.
 func (c *checker) checksValidity() bool {
 	hasClockRate := slices.Contains(c.Header.Faults, plan.ClockRate)
 	return c.scenario.requires(requireValidity) || hasClockRate && c.scenario.Expect != expectViolation
@@ -46,7 +34,7 @@ func (c *checker) validity() check.Outcome {
 		return validity.is(check.Inconclusive, "the proxies saw no command of a holder")
 	}
 
-	rate := c.scenario.clockRate()
+	rate := c.plan.HighestNodeRate()
 	if slices.ContainsFunc(c.claims, func(claim explain.Claim) bool { return claim.Excess() > 0 }) {
 		claim, explanation, breach := explain.Overstated(c.Intervals, c.transcript, c.claims)
 		text := fmt.Sprintf("%s claimed %s more than its keys last at clock rate %v", history.Owner(claim.Client), humanize.Length(claim.Excess()), rate)

@@ -85,7 +85,7 @@ type Header struct {
 	Prompt   bool            `json:"prompt,omitempty"`    // a message arrives at most once, and within a TTL
 	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer within 90% of Timeout
 	Margin   time.Duration   `json:"margin,omitempty"`    // minimum time before its expiry at which a lock counts as lost
-	Connect  time.Duration   `json:"connect_timeout"`     // the clients' ConnectTimeout; 0 unless they are package redlock's
+	Connect  time.Duration   `json:"connect_timeout"`     // the clients' ConnectTimeout; 0 for a driver or command
 	RetryMax time.Duration   `json:"retry_max"`           // the clients' RetryMax
 	MaxCost  float64         `json:"max_cost,omitempty"`  // maximum number of commands per node and grant
 	Noise    time.Duration   `json:"noise,omitempty"`     // longest delay of a timer, a measure of machine load

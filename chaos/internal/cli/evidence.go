@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
 )
 
-// evidence says in one sentence what the passed phase 1a of the default run has shown. It must make
-// sense to a reader who has not seen the run.
+// evidence returns one sentence with the settings and the result of phase 1a, for a run that has passed.
+// The sentence must make sense to a reader who has not seen the run.
 func evidence(h *history.Header, s *check.Stats) string {
 	setup := fmt.Sprintf("on %s (%s), with a TTL of %s and a node timeout of %s",
 		humanize.Plural(h.Nodes, "node"), report.Servers(h), report.TTLs(h), humanize.Length(h.Timeout))

@@ -121,8 +121,8 @@ func TestTheDefaultRunPassesWithAnyTTLAndEndsWithItsEvidence(t *testing.T) {
 }
 
 // With the fast clock, each claim is almost a TTL too long.
-func TestARealTimeRunComparesEachValidityWithTheWritesOfItsLock(t *testing.T) {
-	t.Parallel()
+func TestSoakARealTimeRunComparesEachValidityWithTheWritesOfItsLock(t *testing.T) {
+	soak.Only(t)
 	for rate, want := range map[float64]check.Status{1: check.Passed, 100: check.Failed} {
 		maker, _ := catalog.Named("calm")
 		p := maker.Make(1, 3)

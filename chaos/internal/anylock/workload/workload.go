@@ -157,7 +157,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	r.closers.Go(func() { r.watchGrants(ctx) })
 
-	if warmUp > 0 { // an old server may vote a little later
+	if warmUp > 0 { // before Redis 6.2, a node may vote another second later
 		r.until(ctx, r.Recovery, func() bool { return r.lastGrant.Load() > 0 })
 	}
 	r.faultsEnd = r.Log.Now() + r.Plan.Length

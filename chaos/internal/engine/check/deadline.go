@@ -21,7 +21,7 @@ import (
 // guard, the same applies to a node whose clock is stepped.
 //
 // In real time, the history has Executed events instead of the keys. The check then assumes that every
-// write has succeeded, and as late as possible. A stall can only make the keys seem to last longer.
+// write set its key at the time of the reply, so a stall cannot cause a false finding.
 func Deadlines(h *history.History) Findings { return newIndex(h).deadlines(&Margin{}) }
 
 // A Margin says how close the deadlines of a run came to the expiry of their keys.

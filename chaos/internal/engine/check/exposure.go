@@ -149,8 +149,8 @@ func (x *index) fastestGrant() time.Duration {
 	return fastest
 }
 
-// isMetBy reports whether a hold that met the episode was long enough. A hold that the lock itself has
-// ended counts too, because that is how a lock protects its holder.
+// isMetBy reports whether a hold that met the episode was long enough. A hold whose lock expired or
+// was lost counts too, because ending the hold early is a correct response to the fault.
 func (n holdNeed) isMetBy(hold *history.Belief, e *history.Episode) bool {
 	switch {
 	case n.rest > 0 && hold.From > e.From: // its keys were set after the loss

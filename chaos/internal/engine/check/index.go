@@ -12,7 +12,7 @@ import (
 // An index holds the data that all checks derive from a history, and collects their results.
 type index struct {
 	*history.Intervals
-	injected  []history.Episode // all faults; Faults omits those that excuse nothing
+	injected  []history.Episode // all faults; Faults omits clock rates within the drift allowance
 	starts    []*history.Event  // the Started events, in time order
 	disrupted disruptions
 
@@ -30,7 +30,8 @@ type index struct {
 
 func newIndex(h *history.History) *index {
 	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}, skipsHeld: map[int]bool{}}
-	// A clock that stays within the drift allowance is as healthy as any other.
+
+	// Many checks exempt the time of a fault. A clock rate that A1 allows must not exempt anything.
 	x.injected = x.Faults
 	x.Faults = slices.DeleteFunc(slices.Clone(x.injected), func(e history.Episode) bool {
 		return e.Fault == plan.ClockRate && x.isWithinDrift(e.Size.Rate)
@@ -86,8 +87,8 @@ func (x *index) withDrift(d time.Duration) time.Duration {
 	return d + time.Duration(float64(d)*x.Drift)
 }
 
-// isWithinDrift reports whether assumption A1 allows a node's clock to run at the rate, which is also
-// no slower than [index.withDrift] assumes.
+// isWithinDrift reports whether a node's clock rate is neither faster than assumption A1 allows, nor
+// slower than [index.withDrift] assumes.
 func (x *index) isWithinDrift(rate float64) bool {
 	return rate*(1-x.Drift) <= 1 && rate*(1+x.Drift) >= 1
 }
