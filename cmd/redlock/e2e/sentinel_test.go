@@ -36,6 +36,16 @@ func TestSentinelsThatAreListedAsNodesAreNamedAsTheCause(t *testing.T) {
 	}
 }
 
+// A Sentinel rejects SELECT, so doctor cannot even read its mode.
+func TestDoctorFailsIfOneNodeIsASentinelWithADatabaseNumber(t *testing.T) {
+	masters := fleet(process.Nodes(t, 2, process.Config{AppendOnly: true}))
+	stray := fleet{sentinel.Start(t, process.Config{}).Sentinel}
+
+	doctor := masters.command(t, "doctor", "-watch", "50ms", "-nodes", masters.urls()+","+stray.urls()+"/1")
+	assert.Equal(t, 78, doctor.run())
+	assert.Regexp(t, "FAIL +reach .*Sentinel", doctor.output())
+}
+
 func TestNodesWithoutTheLockCommandsLeakNoArgumentsAndTolerateNoFailure(t *testing.T) {
 	disabled := []string{"--rename-command", "SET", "", "--rename-command", "EVAL", "", "--rename-command", "EVALSHA", ""}
 	masters := fleet(process.Nodes(t, 3, process.Config{Args: disabled}))

@@ -202,7 +202,7 @@ func deadShardIsNamed(cli commandLine, a, b *testCluster) {
 	assert.Contains(cli, cli.doctor()["fail reach"], dead)
 
 	cli = cli.on(a.url(), b.url(), plain)
-	assert.Contains(cli, cli.doctor()["warn reach"], dead)
+	assert.Contains(cli, cli.doctor()["fail reach"], dead)
 	assert.Contains(cli, cli.exits(69, "repair"), dead)
 	assert.Len(cli, a.masters[1].Do("KEYS", "*#done:*"), 1)
 	assert.Regexp(cli, "less redundancy.*"+dead, cli.exits(0, "run", a.lockIn(0), "true"))
@@ -235,7 +235,9 @@ func masterWithoutAddressIsNotScanned(cli commandLine, a, _ *testCluster) {
 	assert.Contains(cli, cli.exits(0, "status"), job)
 	assert.Contains(cli, cli.exits(0, "inspect", "-all"), job)
 	cli.exits(0, "repair")
-	assert.NotContains(cli, cli.doctor(), "fail reach")
+	found := cli.doctor()
+	assert.NotContains(cli, found, "fail reach")
+	assert.Contains(cli, found["unknown membership"], "seed "+a.masters[0].String())
 }
 
 func repairKeepsTokensOrdered(cli commandLine, a, b *testCluster) {
@@ -313,4 +315,5 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 		waitUntil(cli.T, "the Cluster is up", func() bool { return strings.Contains(s.text("CLUSTER", "INFO"), "cluster_state:ok") })
 	}
 	cli.exits(0, "inspect", "-all")
+	assert.Contains(cli, cli.doctor()["unknown membership"], "seed "+a.masters[0].String())
 }

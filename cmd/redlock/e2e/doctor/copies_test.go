@@ -28,7 +28,7 @@ func TestTheDoctorUserAloneFindsMissingCopiesWhileANodeIsDown(t *testing.T) {
 		f.urls[i] = strings.Replace(f.urls[i], "locks:", "doctor:", 1)
 	}
 	status, out, _ := f.run("-read-only", "-doctor-user", "")
-	assert.Zero(t, status)
+	assert.Equal(t, 78, status)
 	_, lacking, _ := strings.Cut(f.urls[2], "@")
 	assert.Regexp(t, `WARN +copies  `+lacking+`: records .*\n +Run redlock repair\.`, out)
 }

@@ -98,6 +98,13 @@ func TestAProvidersRefusalIsHiddenAndAnyOtherErrorIsUnknown(t *testing.T) {
 	}
 }
 
+func TestAClusterMemberThatHidesItsModeIsRejectedAsANode(t *testing.T) {
+	t.Parallel()
+	f := startWithout(t, "INFO")
+	f.proxy(0, f.servers[0]).Add(proxy.Fault{Kind: proxy.ErrorReply, Reply: "MOVED", Commands: []string{"SET"}})
+	f.yields(t, 78, "fail refused MOVED", "warn hidden redis_mode")
+}
+
 func TestAClockOffsetIsFoundWithoutTIME(t *testing.T) {
 	t.Parallel()
 	f, clock := startSkewed(t, "--rename-command", "TIME", "")

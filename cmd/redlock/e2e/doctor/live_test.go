@@ -151,7 +151,12 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		status int
 		want   []string // level, id, and a word of the text
 	}{
-		{"a server is down", func(f *fleet) { require.NoError(f, f.servers[1].Kill()) }, 0, []string{"warn reach refused"}},
+		{"a server is down", func(f *fleet) { require.NoError(f, f.servers[1].Kill()) }, failed, []string{"fail reach refused"}},
+		{"a server is down, with -read-only", func(f *fleet) {
+			f.flags = append(f.flags, "-read-only")
+			require.NoError(f, f.servers[1].Kill())
+		}, failed, []string{"fail reach refused"}},
+		{"a database does not exist", func(f *fleet) { f.urls[0] += "/99" }, failed, []string{"fail reach range"}},
 		{"two are down", func(f *fleet) {
 			require.NoError(f, f.servers[0].Kill())
 			require.NoError(f, f.servers[1].Kill())
@@ -159,7 +164,7 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"a server hangs", func(f *fleet) {
 			f.flags = append(f.flags, "-connect-timeout", "10s")
 			require.NoError(f, f.servers[1].Pause())
-		}, 0, []string{"warn reach timeout"}},
+		}, failed, []string{"fail reach timeout"}},
 		{"answers are lost", func(f *fleet) {
 			f.flags = append(f.flags, "-connect-timeout", "10s")
 			f.proxy(0, f.servers[0]).Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"PTTL"}})
@@ -180,7 +185,7 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"memory is full", func(f *fleet) { f.do(f.servers[0], "CONFIG", "SET", "maxmemory", "1") }, failed, []string{"fail refused OOM"}},
 		{"the disk is full", breakDisk, failed, []string{"fail refused MISCONF"}},
 		{"the disk is full, and PING is denied", func(f *fleet) { f.all("ACL SETUSER locks -ping"); breakDisk(f) }, failed, []string{"fail refused MISCONF"}},
-		{"the disk is full, with -read-only", func(f *fleet) { f.flags = append(f.flags, "-read-only"); breakDisk(f) }, 0, []string{"warn reach MISCONF"}},
+		{"the disk is full, with -read-only", func(f *fleet) { f.flags = append(f.flags, "-read-only"); breakDisk(f) }, failed, []string{"fail reach MISCONF"}},
 		{"others may read the passwords", func(f *fleet) { f.mode = 0o644 }, 0, []string{"warn secret passwords"}},
 		{"memory is nearly full", fill, 0, []string{"warn memory 9"}},
 		{"keys may be evicted", func(f *fleet) { f.all("CONFIG SET maxmemory-policy volatile-ttl") }, failed, []string{"fail eviction volatile-ttl", "note loss holder"}},

@@ -85,20 +85,16 @@ var checks = []check{
 		fix: "Use dedicated servers for locks. CONFIG RESETSTAT, where available, resets the statistics."},
 }
 
+// reach fails even if a quorum remains: nothing else is known about an unreachable master, and a
+// script that trusts the exit status would stop the next node.
 func reach(f *fleet, _ []*master) []finding {
-	level := warn
-	if f.size()-f.count(func(m *master) bool { return m.down != "" }) < f.quorum() {
-		level = fail
-	}
 	var found []finding
 	for _, m := range f.masters {
 		if m.down == "" {
 			continue
 		}
-		x := finding{Level: level, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)}
+		x := finding{Level: fail, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)}
 		if m.refusesLogin {
-			// Unlike an outage, this does not end by itself, and the other nodes may follow when they restart.
-			x.Level = fail
 			x.Fix = "Check the user name and the password. Define the user " + inConfiguration + "."
 		}
 		found = append(found, x)

@@ -8,10 +8,10 @@ docs/runbook.md. Codes such as A2 name the assumptions in docs/guarantees.md.
    redlock doctor -ttl 1m
 
 EXIT STATUS:
-   0    no finding is worse than a warning
+   0    every node is reachable, and no finding is worse than a warning
    64   invalid flags or arguments
    69   fewer than a quorum of nodes are reachable
-   78   a check failed, or its result is UNKNOWN
+   78   a node is unreachable, a check failed, or its result is UNKNOWN
 
 CHECKS:
    Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
@@ -20,9 +20,11 @@ CHECKS:
    examples/deploy/redis.conf is then enough, in place of the lock user.
 
    On a Cluster, doctor checks each master, and names it "NODE shard ADDRESS".
+   Every seed must reply too. Doctor does not contact the other replicas.
 
    With -restart-guard, doctor checks that the lock user can read each node's
-   uptime, and lists the nodes that do not vote yet.
+   uptime, and lists the nodes that do not vote yet. They do not affect the exit
+   status.
 
    A check that cannot run, for example for lack of a permission, is UNKNOWN. A
    setting that the server hides from every user, as managed services do, is a
@@ -31,12 +33,13 @@ CHECKS:
    such warnings, because it lacks ACL DRYRUN and latency statistics.
 
 FINDINGS:
-   reach        a node or a shard is unreachable. A refused login fails even
-                if a quorum remains
+   reach        a node or a shard is unreachable or refuses the login. This
+                fails even if a quorum remains
    refused      a node rejects writes
    twins        two addresses reach one server
    shared       nodes share data
-   membership   two addresses reach one Cluster, or one address reaches two
+   membership   two addresses reach one Cluster, one address reaches two, or a
+                seed does not reply
    lone, migrating, coverage
                 a Cluster is alone, has an open slot, or needs full coverage
    balancer     one address reaches several servers

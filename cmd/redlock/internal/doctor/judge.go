@@ -4,7 +4,7 @@ import "slices"
 
 // The levels of findings, most severe first.
 const (
-	fail    = "fail"    // two clients can hold one lock, or clients cannot use a node as it is configured
+	fail    = "fail"    // two clients can hold one lock, or clients cannot use a node
 	unknown = "unknown" // a check could not run, for a reason that the user can fix
 	warn    = "warn"    // one more fault causes a failure, or the server hides a setting
 	note    = "note"
