@@ -58,17 +58,46 @@ func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAtt
 func Get(ctx context.Context, nodes []*Node, key string) nodeset.Complete {
 	replies := make(nodeset.Complete, len(nodes))
 	parallel.Each(nodes, func(i int, c *Node) {
-		if c == nil {
-			return
-		}
-		switch value, err := c.Get(ctx, key).Result(); {
-		case errors.Is(err, redis.Nil):
-			replies[i].Vote = node.VoteAbsent
-		case err != nil:
-			replies[i].Vote, replies[i].Err = node.VoteError, c.withShard(key, redisnode.WithoutArguments(err))
-		default:
-			replies[i] = nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: token.Value(value), Known: true}, Left: -1}
+		if c != nil {
+			replies[i] = c.reply(key, c.Get(ctx, key))
 		}
 	})
 	return replies
+}
+
+// GetAll is like [Get] for each of the names under prefix, in one round trip.
+func GetAll(ctx context.Context, nodes []*Node, prefix string, names []string) []nodeset.Complete {
+	byName := make([]nodeset.Complete, len(names))
+	for j := range byName {
+		byName[j] = make(nodeset.Complete, len(nodes))
+	}
+
+	parallel.Each(nodes, func(i int, c *Node) {
+		if c == nil {
+			return
+		}
+		pipe := c.Pipeline()
+		gets := make([]*redis.StringCmd, len(names))
+		for j, name := range names {
+			gets[j] = pipe.Get(ctx, prefix+name)
+		}
+		_, _ = pipe.Exec(ctx) // each command has its own error
+
+		for j, name := range names {
+			byName[j][i] = c.reply(prefix+name, gets[j])
+		}
+	})
+	return byName
+}
+
+// reply converts the result of a GET of key.
+func (n *Node) reply(key string, get *redis.StringCmd) nodeset.Reply {
+	switch value, err := get.Result(); {
+	case errors.Is(err, redis.Nil):
+		return nodeset.Reply{Vote: node.VoteAbsent}
+	case err != nil:
+		return nodeset.Reply{Vote: node.VoteError, Err: n.withShard(key, redisnode.WithoutArguments(err))}
+	default:
+		return nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: token.Value(value), Known: true}, Left: -1}
+	}
 }
