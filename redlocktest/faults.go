@@ -99,6 +99,9 @@ func (n *Node) Slow(d time.Duration) {
 
 // DropReplies makes the node execute the next count commands but drop their replies, so the
 // requests time out with VoteUnknown. A count of zero stops dropping replies.
+//
+// A client's retries can hide such a counted fault. Use [NewClient], which does not retry by
+// default, or set Options.RetryFor to -1.
 func (n *Node) DropReplies(count int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
