@@ -34,8 +34,8 @@ spec:
         - name: status
           image: settle:1.0 # see Dockerfile; it has a shell and the job's time zone data
           command: [sh, -c]
-          # Name every job that has this schedule, and add a command with another file for
-          # each other schedule. The job is late if it is not done by 05:00 UTC.
+          # Name every job that has this schedule, and add a command for each other schedule.
+          # The job is late if it is not done by 05:00 UTC.
           args:
             - while true; do redlock status -q -period day -tz UTC -offset 2h -within 3h -metrics-file /metrics/redlock-status.prom settle; sleep 60; done
           env:
