@@ -90,6 +90,16 @@ func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 	}
 }
 
+// The test reads the source of the page, because older versions of groff hide both mistakes.
+func TestFlagsAndExamplesCanBeCopiedFromTheManual(t *testing.T) {
+	_, manual, _ := apptest.Run("man")
+	assert.Contains(t, manual, `redlock unlock \(aqsettle#done:2026\-12\-25\(aq`)
+	assert.Empty(t, regexp.MustCompile(".*['`^~].*").FindAllString(manual, -1), "groff replaces these characters")
+
+	preamble, _, _ := strings.Cut(manual, ".SH NAME")
+	assert.Regexp(t, `(?s)^\.TH .*\n\.nh\n.*\.nr HY 0\n`, preamble, "TH resets the hyphenation")
+}
+
 func TestHelpShowsTheFlagsBeforeTheDetails(t *testing.T) {
 	for _, command := range append(commands, "man", "version", "completion", "") {
 		_, help, _ := apptest.Run(strings.Fields(command + " -h")...)
@@ -106,7 +116,7 @@ func TestHelpShowsTheFlagsBeforeTheDetails(t *testing.T) {
 
 func TestTheManualHasEveryParagraphOfTheHelp(t *testing.T) {
 	_, manual, _ := apptest.Run("man")
-	manual = strings.NewReplacer(`\-`, "-", `\e`, `\`, `\&`, "").Replace(manual)
+	manual = strings.NewReplacer(`\-`, "-", `\(aq`, "'", `\(ga`, "`", `\(ha`, "^", `\(ti`, "~", `\e`, `\`, `\&`, "").Replace(manual)
 	for _, command := range commands {
 		_, help, _ := apptest.Run(command, "-h")
 		parts := regexp.MustCompile(`(?s)DESCRIPTION:\n(.*)OPTIONS:\n.*?(EXIT STATUS:.*)`).FindStringSubmatch(help)

@@ -29,10 +29,15 @@ func man() *cli.Command {
 	}
 }
 
+// noHyphenation keeps flags in one piece, and aligns the text on the left. groff 1.24 undoes the
+// first two requests at every paragraph, and uses the register HY and the string AD instead.
+const noHyphenation = ".nh\n.ad l\n.nr HY 0\n.ds AD l\n"
+
 // manual returns the manual page in man(7) format.
 func manual(root *cli.Command) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, ".TH REDLOCK 1 \"\" \"redlock %s\"\n.nh\n.ad l\n", escape(root.Version))
+	fmt.Fprintf(&b, ".TH REDLOCK 1 \"\" \"redlock %s\"\n", escape(root.Version))
+	b.WriteString(noHyphenation)
 	fmt.Fprintf(&b, ".SH NAME\nredlock \\- %s\n", escape(root.Usage))
 	fmt.Fprint(&b, ".SH SYNOPSIS\n.B redlock\nCOMMAND [FLAG]... [ARGUMENT]...\n")
 	fmt.Fprintf(&b, ".SH DESCRIPTION\n%s", paragraphs(root.Description))
@@ -97,10 +102,14 @@ func unindent(block string) string {
 	return strings.ReplaceAll(strings.TrimPrefix(block, helpIndent), "\n"+helpIndent, "\n")
 }
 
-// escape escapes the characters that are special in man(7) format.
+// escape escapes the characters that are special in man(7) format, and those that groff would replace
+// with typographic characters, which a shell does not accept.
 func escape(text string) string {
-	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "\n.", "\n\\&.", "\n'", "\n\\&'").Replace(text)
-	if strings.HasPrefix(text, ".") || strings.HasPrefix(text, "'") {
+	text = strings.NewReplacer(
+		`\`, `\e`, "\n.", "\n\\&.",
+		"-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`,
+	).Replace(text)
+	if strings.HasPrefix(text, ".") {
 		return `\&` + text
 	}
 	return text
