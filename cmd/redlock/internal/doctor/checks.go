@@ -64,7 +64,7 @@ var checks = []check{
 	{id: "records", see: "A node that restarts", needs: []string{"aof_enabled"}, each: records, only: isGuarded,
 		fix: "Set appendonly yes if a job must not run twice in a period. " + enableAOFFirst},
 	{id: "copies", see: "Changing the set of nodes", all: copies, fix: "Run redlock repair.", repairs: true},
-	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
+	{id: "endless", see: "By symptom", wants: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
 		fix: "Extensions and new locks restore the counters. Run redlock repair before you restart or replace another node.", repairs: true},
 	{id: "offset", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, all: offset,

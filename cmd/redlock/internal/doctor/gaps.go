@@ -101,6 +101,9 @@ func (m *master) explain(fact string) (finding, bool) {
 			Text:   commandName(g.right) + ": " + display.Text(m.errorText(g.err)),
 			Hidden: []string{cmp.Or(factLabels[fact], strings.TrimPrefix(fact, "config "))},
 			Fix:    "Check each hidden item in the provider's console or the server's configuration."}
+	case errors.Is(g.err, errScanLimit):
+		x.Text, x.See = g.err.Error(), "Settings of a node"
+		x.Fix = "Pass a -connect-timeout of several minutes, which raises the limit, or run doctor closer to the node."
 	case m.refused != "":
 		return finding{}, false // the node also rejects writes, which is a finding of its own
 	case g.err == nil:

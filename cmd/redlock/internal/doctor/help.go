@@ -66,7 +66,9 @@ FINDINGS:
    copies       records of "once" lack copies; see redlock repair. The search
                 needs SCAN and GET, and stops after about 2s. A note says if
                 it is incomplete
-   endless      with -scan, keys under the prefix have no expiry
+   endless      with -scan, keys under the prefix have no expiry. The scan
+                stops after 1m, or after -connect-timeout if that is longer,
+                and is then UNKNOWN
    fences       a node has lost fencing counters
    offset       the clocks differ
    step         a clock jumps
@@ -80,7 +82,7 @@ FINDINGS:
    latency      writes are slow compared with the node timeout; by default,
                 the limit for one node is 1s, or less with a short -ttl
    slow         a command, a fork or the disk has blocked a server
-   unread       a missing permission or an error prevented a check
+   unread       a missing permission, an error or a time limit stopped a check
    hidden       the server hides a setting from every user
 
 NODE ERRORS:
