@@ -4,7 +4,8 @@
 // therefore stores a record of each successful run on the nodes, and skips a period that has one.
 // The package has no timer: every host calls [Job.Do] from a ticker or a scheduler, at least once
 // per period. Each further call retries a period that has failed. [Job.History] and the command
-// "redlock status" show from any host what has become of each period.
+// "redlock status" show from any host what has become of each period, and [Job.Health] whether the
+// job needs attention.
 //
 // The command "redlock once -period" uses the same locks and records, so Go programs and cron
 // entries can share a job.
@@ -94,7 +95,7 @@ const maxCatchUp = 50
 // use.
 type Job struct {
 	client       *redlock.Client
-	name         string
+	name, prefix string
 	calendar     period.Calendar
 	catchUp, ttl time.Duration
 	maxAttempts  int
@@ -112,9 +113,11 @@ func New(client *redlock.Client, name string, length Length, opts *Options) (*Jo
 		return nil, invalid(err)
 	}
 	for _, name := range []string{name, record.Name(name, j.PeriodAt(time.Now()).ID)} {
-		if _, err := jobrun.NewCall(client, name, j.ttl); err != nil {
+		c, err := jobrun.NewCall(client, name, j.ttl)
+		if err != nil {
 			return nil, fmt.Errorf("once: %w", err)
 		}
+		j.prefix = c.Options.KeyPrefix
 	}
 	return j, nil
 }

@@ -1,11 +1,12 @@
 // Package quote makes untrusted text safe to put in errors and logs. Lock names, stored
-// values and server errors can be long and can contain any bytes.
+// values and server errors can be long and can contain any bytes. It also formats durations for messages.
 package quote
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -69,6 +70,18 @@ func Shorten(name string) string {
 		return name
 	}
 	return prefix(name, MaxValue) + "..."
+}
+
+// Duration returns d as people type it, such as "2h" instead of "2h0m0s". It does not round.
+func Duration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
 }
 
 // prefix returns at most limit bytes of s, without splitting a rune.

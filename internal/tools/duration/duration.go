@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 // A unit is a multiple of a unit that [time.ParseDuration] knows.
@@ -99,16 +101,7 @@ func isNumber(text string) bool {
 }
 
 // Format returns d as people type it, such as "2h" instead of "2h0m0s". It does not round.
-func Format(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
+func Format(d time.Duration) string { return quote.Duration(d) }
 
 // Flag returns a value for [flag.FlagSet.Var] that parses into d. The default is d's current value.
 func Flag(d *time.Duration) flag.Value { return (*flagValue)(d) }

@@ -224,7 +224,7 @@ func TestAMonitorThatFindsNoRunSuspectsItsFlags(t *testing.T) {
 	d.Succeed(fleettest.Call{Job: "job", Calendar: period.Calendar{Length: period.Hour, Zone: time.UTC}})
 	for _, within := range []string{"", "-within 1ms"} {
 		said := d.Run(1, "status -q -period hour -offset 30m "+within, "job").Stderr
-		assert.Equal(t, 1, strings.Count(said, "check the name, -prefix, the schedule"), said)
+		assert.Equal(t, 1, strings.Count(said, "check the name, the prefix, the schedule"), said)
 	}
 }
 

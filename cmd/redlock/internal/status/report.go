@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/jobs/health"
 	"github.com/quorumlock/redlock/internal/jobs/history"
 )
 
@@ -45,7 +46,7 @@ func newNodeReports(servers direct.Servers) []nodeReport {
 // A jobReport is the status of one job.
 type jobReport struct {
 	Name     string         `json:"name"`
-	Health   health         `json:"health"`
+	Health   health.Health  `json:"health"`
 	Problem  string         `json:"problem,omitempty"`
 	Schedule string         `json:"schedule,omitempty"` // formatted as flags of "redlock once"
 	Periods  []periodReport `json:"periods"`            // null if unknown
@@ -74,22 +75,22 @@ type periodReport struct {
 	note string // the NOTE column of the table
 }
 
-func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
+func newJobReport(j *job, entries []history.Entry, v health.Verdict) jobReport {
 	zone := cmp.Or(j.Calendar.Zone, time.UTC)
 	r := jobReport{
-		Name: j.Name, Health: v.health, Problem: v.problem, Schedule: calendar.Canonical(j.Calendar),
-		Periods: []periodReport{}, decisive: newPeriodReport(v.entry, zone),
+		Name: j.Name, Health: v.Health, Problem: v.Problem, Schedule: calendar.Canonical(j.Calendar),
+		Periods: []periodReport{}, decisive: newPeriodReport(v.Entry, zone),
 	}
 	switch {
 	case j.isPaused(entries):
 		r.sinceNote = "paused by -since until " + stamp(j.Calendar.FirstDue().Start, zone)
-	case v.entry.State == "" && v.health == healthy:
+	case v.Entry.State == "" && v.Health == health.OK:
 		r.sinceNote = "first due " + stamp(j.Calendar.FirstDue().Start, zone)
 	}
 
 	for _, e := range entries {
 		r.Periods = append(r.Periods, newPeriodReport(e, zone))
-		if e.State == history.Skipped && e.Period.End.After(time.Now()) && e != v.entry {
+		if e.State == history.Skipped && e.Period.End.After(time.Now()) && e != v.Entry {
 			r.decisive.addNote("skips " + e.Period.ID)
 		}
 	}
@@ -138,7 +139,7 @@ func (r report) printTable(out io.Writer, allPeriods bool) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "JOB\tHEALTH\tPERIOD\tSTATE\tATTEMPTS\tOWNER\tSTARTED\tNOTE")
 	for _, j := range r.Jobs {
-		name, health := j.Name, string(j.Health)
+		name, verdict := j.Name, string(j.Health)
 		if !allPeriods || len(j.Periods) == 0 {
 			j.Periods = []periodReport{j.decisive}
 		}
@@ -146,13 +147,13 @@ func (r report) printTable(out io.Writer, allPeriods bool) error {
 			if i == 0 && j.sinceNote != "" {
 				p.addNote(j.sinceNote)
 			}
-			cells := []string{display.Text(name), health}
+			cells := []string{display.Text(name), verdict}
 			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // hide 0, which can also mean "not stored"
 			for _, text := range []string{p.ID, string(p.State), attempts, p.Owner, p.Started, p.note} {
 				cells = append(cells, display.Text(cmp.Or(text, "-")))
 			}
 			fmt.Fprintln(t, strings.Join(cells, "\t"))
-			name, health = "", ""
+			name, verdict = "", ""
 		}
 	}
 	return t.Flush()
@@ -182,9 +183,9 @@ func (r report) problems() error {
 	var errs []error
 	for _, j := range r.Jobs {
 		switch {
-		case j.Health == healthy:
+		case j.Health == health.OK:
 			continue
-		case j.Health == unhealthy:
+		case j.Health == health.Failing:
 			code = exit.Unhealthy
 		case j.denied && code != exit.Unhealthy:
 			code = exit.NoRights

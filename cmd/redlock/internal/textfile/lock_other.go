@@ -2,12 +2,7 @@
 
 package textfile
 
-import (
-	"fmt"
-	"os"
-	"runtime"
-)
+import "os"
 
-func lock(folder *os.File) error {
-	return fmt.Errorf("locking %s is not supported on %s", folder.Name(), runtime.GOOS)
-}
+// lock does nothing, because a directory cannot be locked here. Of two concurrent updates, one can be lost.
+func lock(*os.File) error { return nil }

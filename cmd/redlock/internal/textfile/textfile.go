@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
@@ -27,10 +28,6 @@ func Label(value string) string { return escaper.Replace(strings.ToValidUTF8(val
 // limited by the umask and by the old file's mode. If name is a stream, such as /dev/stderr or a pipe,
 // Write appends to it instead.
 func Write(name, content string) error { return write(name, content, false) }
-
-// Publish is like [Write], but the file is world-readable whatever the umask, because node_exporter runs
-// as another user.
-func Publish(name, content string) error { return write(name, content, true) }
 
 func write(name, content string, public bool) error {
 	if own := ownOutput(name); own != nil { // a second descriptor would have its own offset
@@ -92,9 +89,11 @@ func ownOutput(name string) *os.File {
 	return nil
 }
 
-// Update publishes the result of the change function, which gets the file's content, or "" for a
-// missing file. It locks the directory, so concurrent updates in that directory run one at a time.
-// It fails on systems other than Unix.
+// Update replaces a metrics file with the result of the change function, which gets the file's content,
+// or "" for a missing file. It keeps the metrics that other commands of redlock have written there. The
+// file is world-readable whatever the umask, because node_exporter runs as another user.
+//
+// On Unix, Update locks the directory, so concurrent updates in that directory run one at a time.
 func Update(name string, change func(old string) (string, error)) error {
 	folder, err := os.Open(filepath.Dir(name))
 	if err != nil {
@@ -114,5 +113,24 @@ func Update(name string, change func(old string) (string, error)) error {
 	if err != nil {
 		return err
 	}
-	return Publish(name, text)
+	return write(name, text+otherMetrics(old, text), true)
+}
+
+// metricLine matches a line that describes or samples one of our metrics, and captures the metric's name.
+var metricLine = regexp.MustCompile(`(?m)^(?:# HELP |# TYPE )?(redlock_\w+)[ {].*`)
+
+// otherMetrics returns the lines of old whose metric does not appear in text.
+func otherMetrics(old, text string) string {
+	isReplaced := map[string]bool{}
+	for _, match := range metricLine.FindAllStringSubmatch(text, -1) {
+		isReplaced[match[1]] = true
+	}
+
+	var kept strings.Builder
+	for _, match := range metricLine.FindAllStringSubmatch(old, -1) {
+		if !isReplaced[match[1]] {
+			kept.WriteString(match[0] + "\n")
+		}
+	}
+	return kept.String()
 }

@@ -97,6 +97,16 @@ func (d *Daily) Crash(c Call) {
 	}
 }
 
+// Health returns the verdict of package once on a job.
+func (d *Daily) Health(c Call, within time.Duration) once.Health {
+	d.t.Helper()
+	client := d.open(c.Owner)
+	defer client.Close()
+	health, err := d.newJob(client, c).Health(d.t.Context(), within)
+	require.NoError(d.t, err)
+	return health
+}
+
 // runToEnd returns the result of the call, after the lock has been released on every node.
 func (d *Daily) runToEnd(c Call, fn once.Func) error {
 	d.t.Helper()

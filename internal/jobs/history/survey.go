@@ -1,4 +1,4 @@
-package status
+package history
 
 import (
 	"cmp"
@@ -8,35 +8,35 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/jobs/history"
 	"github.com/quorumlock/redlock/internal/jobs/period"
 	"github.com/quorumlock/redlock/internal/jobs/record"
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
 )
 
-// futurePeriods is how far ahead a job is read if its keys have not been listed.
+// futurePeriods is how far ahead [Job.Survey] reads.
 const futurePeriods = 10
 
-// recentUnlisted is like recent, for a job whose keys have not been listed. It computes the keys from
+// Survey is like [Job.Recent], but its result starts with the next periods that already have a result.
+// It also returns the schedule of the latest attempt that it has read, or "". It computes the keys from
 // j.Calendar, so its cost does not depend on what else the nodes store.
 //
-// If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. Before Since,
-// hosts store an attempt under the first period that is due. The same attempts supply j.stored.
-func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
+// If the calendar has no Since, Survey sets it from those attempts. Before Since, hosts store an
+// attempt under the first period that is due.
+func (j *Job) Survey(ctx context.Context, now time.Time, n int) (_ []Entry, stored period.Schedule, _ error) {
 	attempts := &attemptWatcher{Reader: j.Nodes, seen: map[string]record.Attempt{}}
-	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
+	watched := Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
 
 	future, futureErr := readFuture(ctx, watched, now)
 	past, err := watched.Recent(ctx, now, n)
 
 	current := j.Calendar.At(now)
-	j.stored = attempts.latest(current).Schedule
+	stored = attempts.latest(current).Schedule
 	if j.Calendar.Since.IsZero() {
 		attempts.dropOtherLengths(j.Calendar.Length)
 		j.Calendar.Since = attempts.latest(current).Schedule.Since()
 		past = j.OmitNeverDue(past)
 	}
-	return append(future, past...), cmp.Or(err, futureErr)
+	return append(future, past...), stored, cmp.Or(err, futureErr)
 }
 
 // readFuture returns the next periods that have a result, such as a skip, latest first. It stops at
@@ -44,7 +44,7 @@ func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]histo
 //
 // It reads one period at a time, because each concurrent read opens a connection. Monitors run at the
 // start of a minute, as jobs do, and a burst of TLS handshakes would delay the jobs' locks.
-func readFuture(ctx context.Context, j history.Job, now time.Time) (future []history.Entry, err error) {
+func readFuture(ctx context.Context, j Job, now time.Time) (future []Entry, err error) {
 	p := j.Calendar.At(now)
 	for range futurePeriods {
 		p = j.Calendar.At(p.End)
@@ -52,7 +52,7 @@ func readFuture(ctx context.Context, j history.Job, now time.Time) (future []his
 		if err != nil {
 			return future, err
 		}
-		if entries[0].State != history.Missed {
+		if entries[0].State != Missed {
 			future = slices.Insert(future, 0, entries[0])
 		}
 	}
@@ -84,9 +84,8 @@ func (w *attemptWatcher) dropOtherLengths(length period.Length) {
 	maps.DeleteFunc(w.seen, func(_ string, a record.Attempt) bool { return a.Schedule.Length() != length })
 }
 
-// latest returns the attempt that started last, or the zero Attempt. Like [job.latestAttempt], it
-// considers only the future periods and the newest period that has begun, so that a backfill of an
-// older period does not count.
+// latest returns the attempt that started last, or the zero Attempt. It considers only the future
+// periods and the newest period that has begun, so that a backfill of an older period does not count.
 func (w *attemptWatcher) latest(current period.Period) (latest record.Attempt) {
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(w.seen))) { // IDs of one calendar sort by time
 		if a := w.seen[id]; a.Start.After(latest.Start) {

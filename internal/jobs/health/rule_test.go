@@ -1,4 +1,4 @@
-package status
+package health
 
 import (
 	"cmp"
@@ -11,12 +11,12 @@ import (
 
 	"github.com/quorumlock/redlock/internal/jobs/history"
 	"github.com/quorumlock/redlock/internal/jobs/period"
-	"github.com/quorumlock/redlock/internal/tools/duration"
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 // A situation is a job's last three periods at one instant.
 type situation struct {
-	healthRule
+	Rule
 	periods [3]history.Entry // newest first; the State is "" if the period was never due
 }
 
@@ -33,67 +33,67 @@ func (s situation) entry(i int) history.Entry {
 }
 
 func (s situation) String() string {
-	return fmt.Sprintf("%v at %v, -within %v: %+v", s.calendar.Length, s.now, s.within, s.periods)
+	return fmt.Sprintf("%v at %v, -within %v: %+v", s.Calendar.Length, s.Now, s.Within, s.periods)
 }
 
 // deadlineIndex returns how many periods ago the deadline period is.
 func (s situation) deadlineIndex() int {
-	if s.within == 0 {
+	if s.Within == 0 {
 		return 1
 	}
-	return slices.IndexFunc(s.periods[:], func(e history.Entry) bool { return s.now.Sub(e.Period.Start) > s.within })
+	return slices.IndexFunc(s.periods[:], func(e history.Entry) bool { return s.Now.Sub(e.Period.Start) > s.Within })
 }
 
 // documentedHealth follows the text of "redlock status -h".
-func (s situation) documentedHealth() health {
+func (s situation) documentedHealth() Health {
 	deadline := s.deadlineIndex()
 	if s.periods[0].State == "" {
 		deadline = max(deadline, 1)
 	}
 	previous := s.periods[1]
-	if s.within == 0 && previous.State == history.Running && s.now.Sub(previous.Started) < s.calendar.Length.Shortest() {
+	if s.Within == 0 && previous.State == history.Running && s.Now.Sub(previous.Started) < s.Calendar.Length.Shortest() {
 		deadline = 2
 	}
 	for _, e := range s.periods[:deadline+1] {
 		switch e.State {
 		case history.Done, history.Skipped:
-			return healthy
+			return OK
 		case history.Failed, history.Interrupted:
-			return unhealthy
+			return Failing
 		case history.Unknown:
-			return unknownHealth
+			return Unknown
 		}
 	}
 	if s.periods[deadline].State == "" && !s.entry(0).New {
-		return healthy
+		return OK
 	}
-	return unhealthy
+	return Failing
 }
 
 // releasedVerdict is the rule of the release ed338729.
-func (s situation) releasedVerdict() verdict {
+func (s situation) releasedVerdict() Verdict {
 	current, previous := s.entry(0), s.entry(1)
 	switch {
 	case current.State == history.Done, current.State == history.Skipped:
-		return verdict{health: healthy, entry: current}
+		return Verdict{Health: OK, Entry: current}
 	case current.State == history.Unknown:
-		return periodVerdict(unknownHealth, current)
+		return periodVerdict(Unknown, current)
 	case isFailure(current):
-		return periodVerdict(unhealthy, current)
+		return periodVerdict(Failing, current)
 	case isFailure(previous):
-		return periodVerdict(unhealthy, previous)
+		return periodVerdict(Failing, previous)
 	case current.State == "":
-		return verdict{health: healthy}
-	case s.within > 0 && s.now.Sub(current.Period.Start) > s.within:
-		return verdict{unhealthy, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, duration.Format(s.within))}
+		return Verdict{Health: OK}
+	case s.Within > 0 && s.Now.Sub(current.Period.Start) > s.Within:
+		return Verdict{Failing, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, quote.Duration(s.Within))}
 	case previous.State == history.Unknown:
-		return periodVerdict(unknownHealth, previous)
+		return periodVerdict(Unknown, previous)
 	case current.New:
-		return verdict{unhealthy, current, neverRan}
+		return Verdict{Failing, current, NeverRan}
 	case current.State == history.Due:
-		return verdict{health: healthy, entry: cmp.Or(previous, current)}
+		return Verdict{Health: OK, Entry: cmp.Or(previous, current)}
 	default:
-		return verdict{health: healthy, entry: current}
+		return Verdict{Health: OK, Entry: current}
 	}
 }
 
@@ -106,15 +106,15 @@ const (
 )
 
 // reasonForChange returns why the health may differ from that of the released rule, or "".
-func (s situation) reasonForChange(got health) string {
+func (s situation) reasonForChange(got Health) string {
 	switch {
 	case s.deadlineIndex() > 1:
 		return longWithin
-	case s.isRunningLate(s.periods[1]) && got != healthy:
+	case s.isRunningLate(s.periods[1]) && got != OK:
 		return lateRun
-	case s.periods[1].State == history.Running && got == unhealthy:
+	case s.periods[1].State == history.Running && got == Failing:
 		return stillHangs
-	case s.periods[0].State == "" && s.periods[1].State == history.Unknown && got == unknownHealth:
+	case s.periods[0].State == "" && s.periods[1].State == history.Unknown && got == Unknown:
 		return hiddenOutage
 	default:
 		return ""
@@ -123,7 +123,7 @@ func (s situation) reasonForChange(got health) string {
 
 // rules returns rules with -within absent, shorter and longer than the period. Their instants lie at
 // the edges of periods that have an unusual length, or that follow such a period.
-func rules(t *testing.T) (all []healthRule) {
+func rules(t *testing.T) (all []Rule) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
 	for length, ids := range map[period.Length][]string{
@@ -138,7 +138,7 @@ func rules(t *testing.T) (all []healthRule) {
 			require.NoError(t, err)
 			for _, now := range []time.Time{p.Start, p.Start.Add(eighth), p.Start.Add(eighth + time.Second), p.End.Add(-time.Second)} {
 				for _, within := range []time.Duration{0, eighth, 8 * eighth, 10 * eighth} {
-					all = append(all, healthRule{c, now, within})
+					all = append(all, Rule{c, now, within})
 				}
 			}
 		}
@@ -147,14 +147,14 @@ func rules(t *testing.T) (all []healthRule) {
 }
 
 // situations returns every combination of states for the last three periods.
-func situations(r healthRule) (all []situation) {
+func situations(r Rule) (all []situation) {
 	const neverDue history.State = ""
 	common := []history.State{neverDue, history.Running, history.Done, history.Skipped, history.Failed, history.Interrupted, history.Unknown}
-	s := situation{healthRule: r}
+	s := situation{Rule: r}
 	p := r.current()
 	for i := range s.periods {
 		s.periods[i] = history.Entry{Period: p, Started: p.Start}
-		p = r.calendar.Before(p)
+		p = r.Calendar.Before(p)
 	}
 	for _, s.periods[0].State = range append(common, history.Due) {
 		for _, s.periods[1].State = range append(common, history.Missed) {
@@ -185,14 +185,14 @@ func TestTheHealthRuleDiffersFromTheReleasedRuleOnlyWhereIntended(t *testing.T) 
 		for _, s := range all {
 			cases++
 			got, released := r.judge(s.entries()), s.releasedVerdict()
-			if want := s.documentedHealth(); got.health != want || (got.problem == "") != (want == healthy) {
+			if want := s.documentedHealth(); got.Health != want || (got.Problem == "") != (want == OK) {
 				t.Fatalf("got %+v, want %s for %v", got, want, s)
 			}
 			if got == released {
 				continue
 			}
-			reason := s.reasonForChange(got.health)
-			if got.health == released.health || reason == "" {
+			reason := s.reasonForChange(got.Health)
+			if got.Health == released.Health || reason == "" {
 				t.Fatalf("got %+v, but the released rule gives %+v for %v", got, released, s)
 			}
 			changes[reason]++
@@ -205,5 +205,5 @@ func TestTheHealthRuleDiffersFromTheReleasedRuleOnlyWhereIntended(t *testing.T) 
 func TestAVeryLongWithinReadsOnlyThePeriodsThatCanHaveRecords(t *testing.T) {
 	t.Parallel()
 	daily := period.Calendar{Length: period.Day, Zone: time.UTC}
-	require.Equal(t, 101, healthRule{daily, noon, 200 * 365 * 24 * time.Hour}.periods())
+	require.Equal(t, 101, Rule{daily, noon, 200 * 365 * 24 * time.Hour}.periods())
 }
