@@ -5,6 +5,7 @@
 #      other locks.
 #   2. Replace "ledger" below with that label.
 #   3. Add this file to Prometheus's rule_files, beside alerts.yaml.
+#   4. If your targets have other labels that differ between hosts or deploys, add them to both lists.
 #
 # If callers give up, the rule needs a call at least every five minutes. If several locks share a
 # label, such as one for all accounts, it fires only while none of them is acquired.
@@ -13,14 +14,16 @@ groups:
     rules:
       - alert: RedlockCallersWait
         expr: |
-          (
+          sum without (instance, pod, node, result, pod_template_hash, controller_revision_hash, pod_template_generation) (
             # Callers are waiting, or have given up. The range is five minutes plus two scrapes.
-            sum without (instance, pod) (redlock_waiting{lock="ledger"}) > 0
+            redlock_waiting{lock="ledger"}
             or
-            sum without (instance, pod, result) (increase(redlock_acquisitions_total{lock="ledger", result="held"}[7m])) > 0
-          )
+            increase(redlock_acquisitions_total{lock="ledger", result="held"}[7m])
+          ) > 0
           unless
-          sum without (instance, pod, result) (increase(redlock_acquisitions_total{result="ok"}[3m])) > 0
+          sum without (instance, pod, node, result, pod_template_hash, controller_revision_hash, pod_template_generation) (
+            increase(redlock_acquisitions_total{result="ok"}[3m])
+          ) > 0
           unless on ()
           ALERTS{alertname="RedlockOutage", alertstate="firing"}
         for: 10m # longer than any healthy hold
