@@ -241,7 +241,11 @@ func (r recording) scrape(t *testing.T, target string, reg prometheus.Gatherer, 
 
 			labels := target
 			for _, l := range m.Label {
-				labels += fmt.Sprintf(",%s=%q", l.GetName(), l.GetValue())
+				label := l.GetName()
+				if strings.Contains(target, ","+label+"=") {
+					label = "exported_" + label // as Prometheus does if the target has the label too
+				}
+				labels += fmt.Sprintf(",%s=%q", label, l.GetValue())
 			}
 			name := f.GetName() + "{" + labels + "}"
 			values := r.values[name]

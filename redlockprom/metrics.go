@@ -33,7 +33,13 @@
 // begins, for every node whose vote is missing. redlock_node_delay_seconds_total{node} adds the
 // delay's duration when it ends. These series are absent until the node's first delay.
 //
-// Lock names often contain dates or IDs, so by default they are not used as labels. Set
+// [Metrics.WatchJob] adds the series of "redlock status -metrics-file" for a job of package once:
+//
+//	redlock_job_healthy{lock,prefix}                    1 if healthy, 0 if failing or unknown
+//	redlock_job_state{lock,prefix,state}                1 for the state of the period that decides, or "none"
+//	redlock_job_checked_timestamp_seconds{lock,prefix}  when the job was last checked
+//
+// Lock names often contain dates or IDs, so by default the other metrics omit them. Set
 // [Options.Lock] to derive a label from the name. Invalid UTF-8 in a label value is replaced
 // with U+FFFD.
 //
@@ -82,6 +88,7 @@ const (
 
 // Metrics records the activity of one or more clients as Prometheus metrics.
 type Metrics struct {
+	registry    registry
 	lock        func(name string) string // nil if there is no lock label
 	all         lockMetrics              // used if lock is nil
 	byLabel     cache[*lockMetrics]
@@ -105,6 +112,7 @@ func New(reg prometheus.Registerer, opts *Options) *Metrics {
 	}
 	r := registry{reg}
 	m := &Metrics{
+		registry:    r,
 		lock:        opts.Lock,
 		orphans:     r.counter("orphans_total", "Keys that a failed attempt or release may have left, by how far the search for them is.", "node", "state"),
 		staleWrites: r.counter("stale_writes_total", "Writes that a store refused because a newer holder had been there.", "store"),

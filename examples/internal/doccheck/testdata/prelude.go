@@ -29,10 +29,10 @@ import (
 	"github.com/quorumlock/redlock"
 	_ "github.com/quorumlock/redlock/fence"
 	_ "github.com/quorumlock/redlock/internal/testbed/process"
-	_ "github.com/quorumlock/redlock/once"
+	"github.com/quorumlock/redlock/once"
 	_ "github.com/quorumlock/redlock/redlockgocron"
 	_ "github.com/quorumlock/redlock/redlockotel"
-	_ "github.com/quorumlock/redlock/redlockprom"
+	"github.com/quorumlock/redlock/redlockprom"
 	_ "github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -47,6 +47,9 @@ var (
 	lock   *redlock.Lock
 	name   string
 	ttl    time.Duration
+
+	job     *once.Job
+	metrics *redlockprom.Metrics
 
 	// The application's work.
 	settle func(context.Context, *redlock.Lock) error
