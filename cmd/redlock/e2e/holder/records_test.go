@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -59,6 +60,35 @@ func TestInspectAllListsLocksFirstAndSummarizesRecordsOnlyInTheTable(t *testing.
 	require.NoError(t, json.Unmarshal([]byte(out), &seen))
 	assert.Len(t, seen.Locks, 201)
 	assert.NotContains(t, out, "#try:")
+}
+
+func TestInspectAllSendsAFewCommandsPerJob(t *testing.T) {
+	const jobs = 100
+	f := newFleet(t, 1)
+	f.fillDays(jobs, 0)
+	f.do(0, "CONFIG", "RESETSTAT")
+
+	status, out, errs := f.run("inspect", "-all")
+	assert.Zero(t, status)
+	assert.Equal(t, jobs, strings.Count(out, "#done:"))
+	assert.Contains(t, errs, "older records not shown: 9900;")
+	assert.Less(t, f.calls("scan")+f.calls("eval")+f.calls("evalsha")+f.calls("zrange"), 5*jobs)
+}
+
+func TestInspectSaysThatTheSearchForRecordsReachedItsTimeLimit(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 1)
+	slow, err := proxy.Start(f.servers[0].Addr(), 1)
+	require.NoError(t, err)
+	defer slow.Close()
+	slow.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"SCAN"}})
+
+	// The limit is the node timeout. Requests that exceed it on a slow machine are retried.
+	printed, err := f.command("inspect", "-nodes", slow.Addr(), "-node-timeout", "1s", "-retry-for", limit.String(), "job").CombinedOutput()
+	require.NoError(t, err, "%s", printed)
+	assert.Regexp(t, `job +free`, string(printed))
+	assert.Contains(t, string(printed), "reached its time limit of 1s")
+	assert.NotRegexp(t, "quorum|doctor", string(printed))
 }
 
 func TestInspectPointsToStatusForAPeriodWithoutARecord(t *testing.T) {

@@ -2,6 +2,7 @@ package direct
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
@@ -31,6 +32,12 @@ func NodeError(err error) error {
 		text += "; check the credentials and the user's ACL"
 	}
 	return &exit.Error{Code: code, Err: errors.New(text)}
+}
+
+// IsWrongType reports whether err says that another program stores a different type, such as a hash,
+// under the key. Redis 6 puts other text first if the error comes from a script.
+func IsWrongType(err error) bool {
+	return redisnode.IsReply(err) && strings.Contains(err.Error(), "WRONGTYPE")
 }
 
 // IsGone reports whether err is a timeout or a network error, rather than a server's reply. The

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +19,14 @@ func TestStates(t *testing.T) {
 		}
 		return h
 	}
-	a := redlock.Holding{Token: "a", Owner: "server-1"}
+	ours := func(digit, owner string) redlock.Holding {
+		token := strings.Repeat(digit, tokenLength)
+		return redlock.Holding{Token: token, Owner: owner, Value: token + "/" + owner}
+	}
+	a := ours("a", "server-1")
+	marker, endless := a, a
+	marker.Finished = true
+	endless.Left = -1
 	for _, c := range []struct {
 		want     state
 		silent   int
@@ -30,12 +38,14 @@ func TestStates(t *testing.T) {
 		{held, 2, []redlock.Holding{on(3, a)}},
 		{maybe, 2, []redlock.Holding{on(1, a)}},
 		{leftover, 1, []redlock.Holding{on(1, a)}},
-		{split, 0, []redlock.Holding{on(2, a), on(2, redlock.Holding{Token: "b"})}},
-		{done, 0, []redlock.Holding{on(3, redlock.Holding{Token: "a", Finished: true})}},
-		{leftover, 0, []redlock.Holding{on(1, redlock.Holding{Token: "a", Finished: true})}},
-		{done, 0, []redlock.Holding{on(1, redlock.Holding{Token: "a", Owner: "done server-1"})}},
+		{split, 0, []redlock.Holding{on(2, a), on(2, ours("b", "server-2"))}},
+		{done, 0, []redlock.Holding{on(3, marker)}},
+		{leftover, 0, []redlock.Holding{on(1, marker)}},
+		{done, 0, []redlock.Holding{on(1, ours("a", "done server-1"))}},
 		{foreign, 0, []redlock.Holding{on(5, redlock.Holding{Value: "x"})}},
-		{stuck, 0, []redlock.Holding{on(5, redlock.Holding{Value: "x", Left: -1})}},
+		{foreign, 0, []redlock.Holding{on(5, redlock.Holding{Value: "x", Left: -1})}},
+		{foreign, 0, []redlock.Holding{on(5, ours("a", strings.Repeat("x", maxValue)))}},
+		{stuck, 0, []redlock.Holding{on(5, endless)}},
 	} {
 		r := &redlock.LookResult{Need: 3, Holdings: c.holdings, Nodes: make([]redlock.NodeResult, 5)}
 		for i := range r.Nodes {

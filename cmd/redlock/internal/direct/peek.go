@@ -1,0 +1,85 @@
+package direct
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/lock/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// peekScript returns the value and the PTTL of each key. It truncates the values, because those of
+// an application can be large, and the user of a lock may not run GETRANGE.
+const peekScript = `local found = {}
+for i, key in ipairs(KEYS) do
+	local value = redis.pcall('GET', key)
+	if type(value) == 'table' and not string.find(value.err, 'WRONGTYPE') then return value end
+	found[2*i-1] = type(value) == 'string' and string.sub(value, 1, 256) or ''
+	found[2*i] = redis.call('PTTL', key)
+end
+return found`
+
+// Peek reads many names in one round trip, and returns the servers' replies for each name. A reply
+// has the TTL and the first 256 bytes of the value, which is empty unless the key is a string. An
+// error for one key also fails the other keys of its script.
+func (s Servers) Peek(ctx context.Context, prefix string, names []string) []nodeset.Complete {
+	keys := make([]string, len(names))
+	replies := make([]nodeset.Complete, len(names))
+	for k, name := range names {
+		keys[k] = prefix + name
+		replies[k] = make(nodeset.Complete, len(s))
+	}
+
+	parallel.Each(s, func(i int, server *Server) {
+		for k, reply := range server.peek(ctx, keys) {
+			replies[k][i] = reply
+		}
+	})
+	return replies
+}
+
+// peek returns one reply for each key.
+func (n *Node) peek(ctx context.Context, keys []string) []nodeset.Reply {
+	keysPerScript := 100 // a script blocks the server while it runs
+	if n.IsCluster() {
+		keysPerScript = 1 // a script can use only keys of one slot
+	}
+
+	pipe := n.Pipeline()
+	var scripts []*redis.Cmd
+	for batch := range slices.Chunk(keys, keysPerScript) {
+		scripts = append(scripts, pipe.Eval(ctx, peekScript, batch))
+	}
+	_, _ = pipe.Exec(ctx) // each command has its own error
+
+	replies := make([]nodeset.Reply, len(keys))
+	for k := range keys {
+		replies[k] = peeked(scripts[k/keysPerScript], k%keysPerScript)
+	}
+	return replies
+}
+
+// peeked returns the reply of peekScript for the key with the given index.
+func peeked(script *redis.Cmd, index int) nodeset.Reply {
+	found, err := script.Slice()
+	if err != nil || len(found) < 2*(index+1) {
+		return nodeset.Reply{Vote: node.VoteError, Err: err}
+	}
+
+	const absent = -2 // the PTTL of a missing key
+	value, _ := found[2*index].(string)
+	ttl, _ := found[2*index+1].(int64)
+	if ttl == absent {
+		return nodeset.Reply{Vote: node.VoteAbsent}
+	}
+	return nodeset.Reply{
+		Vote:  node.VoteForeign,
+		Found: token.Found{Value: token.Value(value), Known: true},
+		Left:  time.Duration(ttl) * time.Millisecond,
+	}
+}
