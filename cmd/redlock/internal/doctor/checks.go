@@ -64,7 +64,8 @@ var checks = []check{
 	{id: "records", see: "A node that restarts", needs: []string{"aof_enabled"}, each: records, only: isGuarded,
 		fix: "Set appendonly yes if a job must not run twice in a period. " + enableAOFFirst},
 	{id: "copies", see: "Changing the set of nodes", all: copies, fix: "Run redlock repair.", repairs: true},
-	{id: "endless", see: "By symptom", wants: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
+	{id: "endless", see: "By symptom", wants: []string{"keys"}, each: endless,
+		fix: "If a lock has such a name, run redlock inspect NAME. Keep the keys of other programs, and give the locks a prefix of their own."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
 		fix: "Extensions and new locks restore the counters. Run redlock repair before you restart or replace another node.", repairs: true},
 	{id: "offset", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, all: offset,
@@ -258,11 +259,16 @@ func memory(_ *fleet, m *master) (level, text string) {
 	return warn, fmt.Sprintf("%d%% of maxmemory is in use: a full server rejects new locks", 100*used/most)
 }
 
-func endless(_ *fleet, m *master) (level, text string) {
-	if len(m.endless) == 0 {
+// endless reports keys that never expire. Without a prefix, they are usually an application's data.
+func endless(f *fleet, m *master) (level, text string) {
+	switch {
+	case len(m.endless) == 0:
 		return "", ""
+	case f.prefix == "":
+		return warn, fmt.Sprintf("keys without an expiry, such as an application's data, would block a lock of the same name: %q", m.endless)
+	default:
+		return fail, fmt.Sprintf("keys without an expiry permanently block the locks of the same name: %q", m.endless)
 	}
-	return fail, fmt.Sprintf("keys without an expiry permanently block the locks of the same name: %q", m.endless)
 }
 
 // counters reports masters that have far fewer fencing counters than another master.

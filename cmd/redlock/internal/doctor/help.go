@@ -66,9 +66,9 @@ FINDINGS:
    copies       records of "once" lack copies; see redlock repair. The search
                 needs SCAN and GET, and stops after about 2s. A note says if
                 it is incomplete
-   endless      with -scan, keys under the prefix have no expiry. The scan
-                stops after 1m, or after -connect-timeout if that is longer,
-                and is then UNKNOWN
+   endless      with -scan, keys under the prefix have no expiry. Without a
+                prefix, that is only a warning. The scan stops after 1m, or
+                after -connect-timeout if that is longer, and is then UNKNOWN
    fences       a node has lost fencing counters
    offset       the clocks differ
    step         a clock jumps
@@ -87,8 +87,8 @@ FINDINGS:
 
 NODE ERRORS:
    connection refused
-      The server is down. If it lost data, wait for the longest TTL before
-      starting it.
+      The server is down. If it lost data, see "A node that restarts" in
+      docs/runbook.md before starting it.
    no answer within the node timeout; not asked: it did not answer in time
       Compare redis-cli --latency with the node timeout. Look for a stopped
       process, a slow or full disk, long scripts and packet loss.

@@ -22,6 +22,7 @@ import (
 
 // A link connects doctor to embedded nodes, and delays and counts the round trips.
 type link struct {
+	prefix     string
 	delay      time.Duration
 	neverEnds  bool // SCAN never returns the final cursor, as if the node had countless keys
 	roundTrips atomic.Int64
@@ -66,7 +67,7 @@ func (l *link) examine(s settings, nodes []*embedded.Node) []finding {
 		addresses = append(addresses, nodelist.Address{Options: options})
 	}
 
-	s.masters, s.ttl, s.watch = &masters.Settings{}, time.Minute, 2*time.Second
+	s.masters, s.ttl, s.watch = &masters.Settings{Prefix: l.prefix}, time.Minute, 2*time.Second
 	return judge(read(context.Background(), &s, addresses))
 }
 
@@ -103,8 +104,20 @@ func TestAScanTakesTwoRoundTripsForAPageOfKeys(t *testing.T) {
 		without.examine(settings{}, nodes)
 		found := about("endless", with.examine(settings{scan: true}, nodes))
 		assert.EqualValues(t, 2, with.roundTrips.Load()-without.roundTrips.Load())
-		require.Equal(t, "fail endless", summary(found))
+		require.Equal(t, "warn endless", summary(found))
 		assert.Contains(t, found[0].Text, `["stuck0"]`)
+	})
+}
+
+func TestAKeyWithoutAnExpiryFailsAScanOnlyUnderThePrefixOfTheLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startNodes(t, 1)
+		store(t, nodes[0], "user:%d", 10, "data", 0)
+
+		for prefix, want := range map[string]string{"": "warn endless", "locks:": "", "user:": "fail endless"} {
+			l := link{prefix: prefix}
+			assert.Equal(t, want, summary(about("endless", l.examine(settings{scan: true}, nodes))), "prefix %q", prefix)
+		}
 	})
 }
 
@@ -118,7 +131,7 @@ func TestAScanThatReachesItsTimeLimitSaysSoAndKeepsItsFindings(t *testing.T) {
 		assert.Empty(t, about("step", found), "the scan must leave time for the other checks")
 
 		found = about("endless", found)
-		require.Equal(t, "fail endless, unknown unread", summary(found))
+		require.Equal(t, "warn endless, unknown unread", summary(found))
 		assert.Equal(t, "-scan reached its time limit before it had read every key; incomplete checks: endless", found[1].Text)
 		assert.NotContains(t, found[1].Fix, "connection")
 	})
