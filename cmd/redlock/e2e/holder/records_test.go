@@ -75,6 +75,17 @@ func TestInspectAllSendsAFewCommandsPerJob(t *testing.T) {
 	assert.Less(t, f.calls("scan")+f.calls("eval")+f.calls("evalsha")+f.calls("zrange"), 5*jobs)
 }
 
+func TestAKeyThatTheUserMayNotReadLeavesTheOtherRowsOfInspectAllUnchanged(t *testing.T) {
+	f := newFleet(t, 1)
+	f.fillDays(1, 0)
+	f.set(0, "p:denied", "data")
+	f.do(0, "ACL", "SETUSER", "default", "resetkeys", "~p:job*")
+
+	status, out, _ := f.run("inspect", "-all")
+	assert.Equal(t, 77, status)
+	assert.Regexp(t, `^NAME .*\ndenied +unknown .*\njob1#done:\S+ +done .*\n$`, out)
+}
+
 func TestInspectSaysThatTheSearchForRecordsReachedItsTimeLimit(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 1)

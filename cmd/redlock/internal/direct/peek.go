@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
 	"github.com/quorumlock/redlock/internal/lock/token"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -24,9 +25,11 @@ for i, key in ipairs(KEYS) do
 end
 return found`
 
-// Peek reads many names in one round trip, and returns the servers' replies for each name. A reply
-// has the TTL and the first 256 bytes of the value, which is empty unless the key is a string. An
-// error for one key also fails the other keys of its script.
+// keysPerScript is small, because a script blocks the server while it runs.
+const keysPerScript = 100
+
+// Peek reads many names in one or two round trips, and returns the servers' replies for each name. A
+// reply has the TTL and the first 256 bytes of the value, which is empty unless the key is a string.
 func (s Servers) Peek(ctx context.Context, prefix string, names []string) []nodeset.Complete {
 	keys := make([]string, len(names))
 	replies := make([]nodeset.Complete, len(names))
@@ -36,30 +39,30 @@ func (s Servers) Peek(ctx context.Context, prefix string, names []string) []node
 	}
 
 	parallel.Each(s, func(i int, server *Server) {
-		for k, reply := range server.peek(ctx, keys) {
+		found := server.peek(ctx, keys, keysPerScript)
+		// A server refuses the whole script if the ACL denies one key, or if the keys are in several slots.
+		if slices.ContainsFunc(found, func(r nodeset.Reply) bool { return redisnode.IsReply(r.Err) }) {
+			found = server.peek(ctx, keys, 1)
+		}
+		for k, reply := range found {
 			replies[k][i] = reply
 		}
 	})
 	return replies
 }
 
-// peek returns one reply for each key.
-func (n *Node) peek(ctx context.Context, keys []string) []nodeset.Reply {
-	keysPerScript := 100 // a script blocks the server while it runs
-	if n.IsCluster() {
-		keysPerScript = 1 // a script can use only keys of one slot
-	}
-
+// peek returns one reply for each key. It sends one pipeline of scripts, each for batchSize keys.
+func (n *Node) peek(ctx context.Context, keys []string, batchSize int) []nodeset.Reply {
 	pipe := n.Pipeline()
 	var scripts []*redis.Cmd
-	for batch := range slices.Chunk(keys, keysPerScript) {
+	for batch := range slices.Chunk(keys, batchSize) {
 		scripts = append(scripts, pipe.Eval(ctx, peekScript, batch))
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
 
 	replies := make([]nodeset.Reply, len(keys))
 	for k := range keys {
-		replies[k] = peeked(scripts[k/keysPerScript], k%keysPerScript)
+		replies[k] = peeked(scripts[k/batchSize], k%batchSize)
 	}
 	return replies
 }
