@@ -131,9 +131,9 @@ func TestAScanThatReachesItsTimeLimitSaysSoAndKeepsItsFindings(t *testing.T) {
 		assert.Empty(t, about("step", found), "the scan must leave time for the other checks")
 
 		found = about("endless", found)
-		require.Equal(t, "warn endless, unknown unread", summary(found))
-		assert.Equal(t, "-scan reached its time limit before it had read every key; incomplete checks: endless", found[1].Text)
-		assert.NotContains(t, found[1].Fix, "connection")
+		require.Equal(t, "unknown unread, warn endless", summary(found))
+		assert.Equal(t, "-scan reached its time limit before it had read every key; incomplete checks: endless", found[0].Text)
+		assert.NotContains(t, found[0].Fix, "connection")
 	})
 }
 
