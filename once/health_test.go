@@ -101,7 +101,7 @@ func TestAJobThatUsesItsLocksContextFinishesUnlessTheShutdownRunsOutOfTime(t *te
 			assert.Equal(c, finishes, client.Shutdown(deadline) == nil)
 			assert.Equal(c, finishes, <-result == nil)
 			assert.Equal(c, min(length, grace), took)
-			assert.Equal(c, finishes, c.isDone("today"))
+			assert.Equal(c, finishes, c.isDoneToday())
 		})
 	}
 }

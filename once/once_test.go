@@ -62,9 +62,9 @@ func (c *cluster) succeed(_ context.Context, p once.Period, _ *redlock.Lock) err
 
 func fail(context.Context, once.Period, *redlock.Lock) error { return errJob }
 
-func (c *cluster) isDone(id string) bool {
+func (c *cluster) isDoneToday() bool {
 	job, _ := c.host(nil, nil)
-	done, err := job.Done(c.Context(), id)
+	done, err := job.Done(c.Context(), "today")
 	assert.NoError(c, err)
 	return done
 }
@@ -103,10 +103,10 @@ func TestAFailureOrPanicLeavesThePeriodToTheNextCall(t *testing.T) {
 		assert.ErrorIs(c, err, errJob)
 		assert.ErrorContains(c, err, "2000-01-01")
 		assert.Panics(c, func() { _ = job.Do(c.Context(), c.after(func() { panic(errJob) })) })
-		assert.False(c, c.isDone("today"))
+		assert.False(c, c.isDoneToday())
 
 		require.NoError(c, job.Do(c.Context(), c.succeed))
-		assert.True(c, c.isDone("today"))
+		assert.True(c, c.isDoneToday())
 		before := len(c.nodes[0].Commands())
 		assert.NoError(c, job.Do(c.Context(), fail))
 		assert.Len(c, c.nodes[0].Commands(), before+1, "a skip costs one read")
@@ -188,7 +188,7 @@ func TestAJobThatFinishesDuringShutdownIsRecorded(t *testing.T) {
 		})))
 		assert.NoError(c, <-stopped, "a record is not a held lock")
 		assert.Equal(c, []string{"settle"}, acquired)
-		assert.True(c, c.isDone("today"))
+		assert.True(c, c.isDoneToday())
 	})
 }
 
