@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,42 +16,34 @@ import (
 // checkInterval is the time between two checks of a job, and the timeout of each.
 const checkInterval = time.Minute
 
-// WatchJob exports the job's health, for the alert RedlockJobOverdue in docs/alerts.yaml. Call it once
-// for each job, on every host. within is the deadline of [once.Job.Health]; WatchJob panics if it is
-// negative.
+// WatchJob exports the job's health, for the alert RedlockJobOverdue in docs/alerts.yaml. Call it on
+// every host. within is the deadline of [once.Job.Health]; WatchJob panics if it is negative.
 //
 // WatchJob returns at once. A goroutine checks the job now and then every minute, so a scrape reads no
 // node. If a check cannot tell, as in an outage, the job counts as unhealthy, and its state is
 // "unknown". When ctx ends, the goroutine removes the job's series and exits. It also does so at the
 // first check after the job's client has been closed.
+//
+// If several calls watch the same name and prefix, the job is healthy only if it is for all of them.
 func (m *Metrics) WatchJob(ctx context.Context, job *once.Job, within time.Duration) {
 	if within < 0 {
 		panic("redlockprom: WatchJob with a negative deadline")
 	}
 
 	// New does not register these metrics, because a registerer may add a label "prefix" of its own.
-	w := &jobWatcher{
-		job: job, within: within,
-		healthy: m.registry.gauge("job_healthy", "1 if the job is healthy, 0 if it is failing or unknown.", "lock", "prefix"),
-		state:   m.registry.gauge("job_state", "State of the period that decides the job's health.", "lock", "prefix", "state"),
-		checked: m.registry.gauge("job_checked_timestamp_seconds", "When the job was last checked.", "lock", "prefix"),
-	}
-	go w.run(ctx)
+	jobs := register(m.registry, &jobCollector{latest: map[*jobWatcher]jobCheck{}})
+	go (&jobWatcher{job: job, within: within, jobs: jobs}).run(ctx)
 }
 
-// A jobWatcher keeps the series of one job up to date.
+// A jobWatcher checks one job repeatedly, and passes the results to a collector.
 type jobWatcher struct {
 	job    *once.Job
 	within time.Duration
-
-	healthy, state, checked *prometheus.GaugeVec
-
-	// The label values of the job's series. They are empty before the first check has ended.
-	lock, prefix, lastState string
+	jobs   *jobCollector
 }
 
 func (w *jobWatcher) run(ctx context.Context) {
-	defer w.remove()
+	defer w.jobs.remove(w)
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 
@@ -59,7 +52,7 @@ func (w *jobWatcher) run(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(err, redlock.ErrClosed) {
 			return
 		}
-		w.export(&health) // any other error is part of health
+		w.jobs.set(w, &health) // any other error is part of health
 
 		select {
 		case <-ticker.C:
@@ -75,26 +68,85 @@ func (w *jobWatcher) check(ctx context.Context) (once.Health, error) {
 	return w.job.Health(ctx, w.within)
 }
 
-func (w *jobWatcher) export(health *once.Health) {
-	w.lock, w.prefix = validLabel(health.Name), validLabel(health.Prefix)
+var (
+	jobHealthy = prometheus.NewDesc("redlock_job_healthy",
+		"1 if the job is healthy, 0 if it is failing or unknown.", []string{"lock", "prefix"}, nil)
+	jobState = prometheus.NewDesc("redlock_job_state",
+		"State of the period that decides the job's health.", []string{"lock", "prefix", "state"}, nil)
+	jobChecked = prometheus.NewDesc("redlock_job_checked_timestamp_seconds",
+		"When the job was last checked.", []string{"lock", "prefix"}, nil)
+)
 
-	state := string(cmp.Or(health.Status.State, "none"))
-	if state != w.lastState {
-		w.state.DeleteLabelValues(w.lock, w.prefix, w.lastState)
-		w.state.WithLabelValues(w.lock, w.prefix, state).Set(1)
-		w.lastState = state
-	}
-
-	healthy := 0.0
-	if health.OK {
-		healthy = 1
-	}
-	w.healthy.WithLabelValues(w.lock, w.prefix).Set(healthy)
-	w.checked.WithLabelValues(w.lock, w.prefix).SetToCurrentTime()
+// A jobCollector exports the latest check of each watcher. Gauges would not do, because two watchers
+// can have the same labels, as while a program replaces its client.
+type jobCollector struct {
+	mu     sync.Mutex
+	latest map[*jobWatcher]jobCheck
 }
 
-func (w *jobWatcher) remove() {
-	w.healthy.DeleteLabelValues(w.lock, w.prefix)
-	w.state.DeleteLabelValues(w.lock, w.prefix, w.lastState)
-	w.checked.DeleteLabelValues(w.lock, w.prefix)
+// A jobCheck is the result of one check, as the metrics show it.
+type jobCheck struct {
+	job     jobLabels
+	healthy float64 // 1 or 0
+	state   string
+	ended   time.Time
+}
+
+type jobLabels struct{ lock, prefix string }
+
+// outranks reports whether c is worse than other, or else more recent.
+func (c jobCheck) outranks(other jobCheck) bool {
+	if c.healthy != other.healthy {
+		return c.healthy < other.healthy
+	}
+	return c.ended.After(other.ended)
+}
+
+func (c *jobCollector) set(w *jobWatcher, health *once.Health) {
+	check := jobCheck{
+		job:   jobLabels{lock: validLabel(health.Name), prefix: validLabel(health.Prefix)},
+		state: string(cmp.Or(health.Status.State, "none")),
+		ended: time.Now(),
+	}
+	if health.OK {
+		check.healthy = 1
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.latest[w] = check
+}
+
+func (c *jobCollector) remove(w *jobWatcher) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.latest, w)
+}
+
+// byJob returns the check that decides each job's series.
+func (c *jobCollector) byJob() map[jobLabels]jobCheck {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	checks := map[jobLabels]jobCheck{}
+	for _, check := range c.latest {
+		if other, found := checks[check.job]; !found || check.outranks(other) {
+			checks[check.job] = check
+		}
+	}
+	return checks
+}
+
+func (c *jobCollector) Describe(descs chan<- *prometheus.Desc) {
+	descs <- jobHealthy
+	descs <- jobState
+	descs <- jobChecked
+}
+
+func (c *jobCollector) Collect(metrics chan<- prometheus.Metric) {
+	for job, check := range c.byJob() {
+		metrics <- prometheus.MustNewConstMetric(jobHealthy, prometheus.GaugeValue, check.healthy, job.lock, job.prefix)
+		metrics <- prometheus.MustNewConstMetric(jobState, prometheus.GaugeValue, 1, job.lock, job.prefix, check.state)
+		metrics <- prometheus.MustNewConstMetric(jobChecked, prometheus.GaugeValue, float64(check.ended.Unix()), job.lock, job.prefix)
+	}
 }

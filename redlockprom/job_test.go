@@ -129,3 +129,38 @@ func TestTheSeriesOfAJobEndWithItsContextOrItsClient(t *testing.T) {
 		assert.Zero(t, w.countSeries())
 	})
 }
+
+func TestTwoWatchersOfAJobExportTheWorseVerdictUntilOneEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watchJob(t.Context(), t)
+		time.Sleep(25 * hour) // the second day has been due for an hour
+		w.assertSeries(1, "done")
+
+		ctx, cancel := context.WithCancel(t.Context())
+		redlockprom.New(w.registry, nil).WatchJob(ctx, w.job, minute)
+		for range 4 {
+			time.Sleep(40 * second)
+			w.assertSeries(0, "due")
+		}
+
+		cancel()
+		synctest.Wait()
+		w.assertSeries(1, "done")
+	})
+}
+
+func TestJobsMayShareARegistererThatAddsALabel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watchedJob{t: t, registry: prometheus.NewRegistry()}
+		metrics := redlockprom.New(prometheus.WrapRegistererWith(prometheus.Labels{"env": "test"}, w.registry), nil)
+		client := redlocktest.NewClient(t, redlocktest.Nodes(1), nil)
+		for _, name := range []string{"settle", "report"} {
+			job, err := once.New(client, name, once.Day, nil)
+			require.NoError(t, err)
+			metrics.WatchJob(t.Context(), job, 0)
+		}
+
+		synctest.Wait()
+		assert.Equal(t, 2*3, w.countSeries())
+	})
+}
