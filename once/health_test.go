@@ -71,15 +71,16 @@ func TestHealthRejectsANegativeDeadlineAndAClosedClient(t *testing.T) {
 }
 
 // This is the recipe "Finish a run during a deploy" of the manual.
-func TestAJobThatUsesItsLocksContextFinishesUnlessTheShutdownRunsOutOfTime(t *testing.T) {
+func TestAJobThatUsesItsLocksContextFinishesUnlessTheGracePeriodEnds(t *testing.T) {
 	const length = 2 * time.Minute // several TTLs
 	for grace, finishes := range map[time.Duration]bool{length + time.Second: true, length / 2: false} {
 		simulate(t, func(c *cluster) {
-			running, terminate := context.WithCancel(c.Context())
 			var took time.Duration
 			settle := func(ctx context.Context, p once.Period, lock *redlock.Lock) error {
-				ctx, stop := lock.Context(context.WithoutCancel(ctx))
+				work, stop := lock.Context(context.WithoutCancel(ctx))
 				defer stop()
+				context.AfterFunc(ctx, func() { time.AfterFunc(grace, stop) })
+				ctx = work
 
 				began := time.Now()
 				defer func() { took = time.Since(began) }()
@@ -90,18 +91,20 @@ func TestAJobThatUsesItsLocksContextFinishesUnlessTheShutdownRunsOutOfTime(t *te
 					return context.Cause(ctx)
 				}
 			}
-			job, client := c.host(nil, nil)
+			running, terminate := context.WithCancel(c.Context())
+			job, _ := c.host(nil, nil)
 			result := make(chan error)
 			go func() { result <- job.Do(running, settle) }()
 			synctest.Wait()
 
 			terminate()
-			deadline, cancel := context.WithTimeout(c.Context(), grace)
-			defer cancel()
-			assert.Equal(c, finishes, client.Shutdown(deadline) == nil)
 			assert.Equal(c, finishes, <-result == nil)
 			assert.Equal(c, min(length, grace), took)
 			assert.Equal(c, finishes, c.isDoneToday())
+
+			other, _ := c.host(nil, nil)
+			require.NoError(c, other.Do(c.Context(), c.succeed, redlock.WaitAtMost(time.Second)), "the lock is released")
+			assert.Len(c, c.runs, 1)
 		})
 	}
 }
