@@ -75,6 +75,17 @@ func TestInspectAllSendsAFewCommandsPerJob(t *testing.T) {
 	assert.Less(t, f.calls("scan")+f.calls("eval")+f.calls("evalsha")+f.calls("zrange"), 5*jobs)
 }
 
+func TestInspectAllDoesNotCopyAnApplicationsLargeValue(t *testing.T) {
+	f := newFleet(t, 1)
+	f.do(0, "SET", "p:page", strings.Repeat("x", 1<<20), "EX", "3600")
+	f.do(0, "CONFIG", "RESETSTAT")
+
+	status, out, _ := f.run("inspect", "-all")
+	assert.Zero(t, status)
+	assert.NotContains(t, out, "page")
+	assert.Zero(t, f.calls("get"))
+}
+
 func TestAKeyThatTheUserMayNotReadLeavesTheOtherRowsOfInspectAllUnchanged(t *testing.T) {
 	f := newFleet(t, 1)
 	f.fillDays(1, 0)

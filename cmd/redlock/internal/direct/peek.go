@@ -14,11 +14,14 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// peekScript returns the value and the PTTL of each key. It truncates the values, because those of
-// an application can be large, and the user of a lock may not run GETRANGE.
-const peekScript = `local found = {}
+// peekScript returns the start of the value and the PTTL of each key. GET blocks the server while it
+// copies an application's large value, but a user that is limited to locks may not run GETRANGE. Such a
+// user normally has no access to an application's keys. Redis 6 cannot tell what the user may run.
+const peekScript = `local mayRange = redis.acl_check_cmd and redis.acl_check_cmd('GETRANGE', KEYS[1], '0', '255')
+local found = {}
 for i, key in ipairs(KEYS) do
-	local value = redis.pcall('GET', key)
+	local value
+	if mayRange then value = redis.pcall('GETRANGE', key, 0, 255) else value = redis.pcall('GET', key) end
 	if type(value) == 'table' and not string.find(value.err, 'WRONGTYPE') then return value end
 	found[2*i-1] = type(value) == 'string' and string.sub(value, 1, 256) or ''
 	found[2*i] = redis.call('PTTL', key)

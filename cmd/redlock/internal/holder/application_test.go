@@ -55,6 +55,18 @@ func TestInspectAllOmitsAnApplicationsKeys(t *testing.T) {
 	assert.Equal(t, map[string]string{"setting": "foreign", "session": "foreign", "mixed": "foreign"}, states(t, f, "-all", "-match", "*"))
 }
 
+func TestInspectAllPrintsNoValueOfAnApplication(t *testing.T) {
+	t.Parallel()
+	f := fleettest.Start(t, 1)
+	doOn(f.Nodes, "SET", "session", "secret", "EX", 3600)
+	doOn(f.Nodes, "SET", "page", strings.Repeat("secret", 100), "EX", 3600)
+
+	assert.Equal(t, map[string]string{"session": "foreign"}, states(t, f, "-all"))
+	for _, command := range []string{"inspect -all", "inspect -all -json"} {
+		assert.NotContains(t, f.Run(0, command).Stdout, "secret", command)
+	}
+}
+
 func TestInspectAllShowsStuckKeysAndTheLocksOfOtherLibraries(t *testing.T) {
 	t.Parallel()
 	f := fleettest.Start(t, 3)

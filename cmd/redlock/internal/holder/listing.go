@@ -52,7 +52,13 @@ func (i *inspection) list(ctx context.Context, r reader) (locks []*lock, hint st
 
 	// An attempt gets here if classify could not read it. Only another program can use an invalid name.
 	isNoLock := func(l *lock) bool { return isAttempt(l.Value) || errors.Is(l.err, redlock.ErrInvalid) }
-	return slices.DeleteFunc(r.lookAll(ctx, shown), isNoLock), hint, nil
+	locks = slices.DeleteFunc(r.lookAll(ctx, shown), isNoLock)
+	for _, l := range locks {
+		if l.State == foreign && !i.hasMatch { // an application's session looks like a lock too
+			l.Holder, l.Value = "(another program)", ""
+		}
+	}
+	return locks, hint, nil
 }
 
 // A kind says what a key is used for. Only its value can tell, because a lock or an application's
@@ -109,6 +115,8 @@ func kindOf(replies nodeset.Complete) kind {
 	case len(values) == 0:
 		return kindGone
 	case all(isForeign) && (expiring == 0 || expiring+silent < need): // a lock expires, and needs a quorum
+		return kindData
+	case all(isTooLong):
 		return kindData
 	case all(isAttempt):
 		return kindAttempt
