@@ -56,8 +56,8 @@ func fromCron(t *testing.T) (variables, crontab string) {
 
 func TestTheManualShowsTheCrontabOfTheExamples(t *testing.T) {
 	crontab := read(t, deploy+"crontab")
-	monitor := recipe.Lines(recipe.Code(t, oncePage, "Get alerted"))
-	grantAccess, entries := monitor[0], monitor[1:]
+	monitor := recipe.Blocks(t, oncePage, "Get alerted")[1:] // the first block is for Go
+	grantAccess, entries := monitor[0], recipe.Lines(monitor[1])
 	assert.Contains(t, crontab, grantAccess)
 
 	variables, job := fromCron(t)
