@@ -105,11 +105,11 @@ func TestInspectSaysThatTheSearchForRecordsReachedItsTimeLimit(t *testing.T) {
 	defer slow.Close()
 	slow.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"SCAN"}})
 
-	// The limit is the node timeout. Requests that exceed it on a slow machine are retried.
-	printed, err := f.command("inspect", "-nodes", slow.Addr(), "-node-timeout", "1s", "-retry-for", limit.String(), "job").CombinedOutput()
+	// The search's limit is the node timeout, which must be generous for the other reads.
+	printed, err := f.command("inspect", "-nodes", slow.Addr(), "-node-timeout", "10s", "-retry-for", limit.String(), "job").CombinedOutput()
 	require.NoError(t, err, "%s", printed)
 	assert.Regexp(t, `job +free`, string(printed))
-	assert.Contains(t, string(printed), "reached its time limit of 1s")
+	assert.Contains(t, string(printed), "reached its time limit of 10s")
 	assert.NotRegexp(t, "quorum|doctor", string(printed))
 }
 
