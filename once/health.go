@@ -28,8 +28,8 @@ type Health struct {
 // is zero, only the previous period must be done. "redlock status -h" has the full rule.
 //
 // A job is failing if its latest result is a failure or an interruption, if it has missed the deadline,
-// or if it is due and has never run. That is not an error. Health returns an error only if it cannot
-// tell, usually because too few nodes answer. The result then still has the name and the prefix.
+// or if it is due and has never run. That is not an error. Health returns an error only if the health is
+// unknown, usually because too few nodes answer. The result then still has the name and the prefix.
 //
 // Health only reads. It usually sends about 25 commands to each node. If the previous period has no run,
 // as for a new job, it also searches the earlier periods, with two commands for each. Package redlockprom
@@ -46,7 +46,7 @@ func (j *Job) Health(ctx context.Context, within time.Duration) (Health, error) 
 	return h, nil
 }
 
-// judge returns an error instead of an unknown verdict.
+// judge applies the health rule to the job's stored periods. If the health is unknown, it returns an error.
 func (j *Job) judge(ctx context.Context, within time.Duration) (health.Verdict, error) {
 	if within < 0 {
 		return health.Verdict{}, fmt.Errorf("%w: deadline %v, want 0 or more", redlock.ErrInvalid, within)

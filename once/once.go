@@ -4,8 +4,8 @@
 // therefore stores a record of each successful run on the nodes, and skips a period that has one.
 // The package has no timer: every host calls [Job.Do] from a ticker or a scheduler, at least once
 // per period. Each further call retries a period that has failed. [Job.History] and the command
-// "redlock status" show from any host what has become of each period, and [Job.Health] whether the
-// job needs attention.
+// "redlock status" show from any host what has become of each period. [Job.Health] reports whether
+// the job needs attention.
 //
 // The command "redlock once -period" uses the same locks and records, so Go programs and cron
 // entries can share a job.

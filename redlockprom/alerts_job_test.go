@@ -48,8 +48,9 @@ func startPods(t *testing.T, nodes []*redlocktest.Node, revision int, fn once.Fu
 
 		go func() {
 			for ; ctx.Err() == nil; sleep(ctx, minute) {
-				if time.Now().UTC().Add(minute).Hour() == 0 { // Do runs a period that is about to start
-					_ = job.Do(ctx, succeed) // a failure would fire the alert
+				// The last tick of the first hour uses fn too, because Do also runs a period that is about to start.
+				if time.Now().UTC().Add(minute).Hour() == 0 {
+					_ = job.Do(ctx, succeed) // the test sees a failure as an alert
 				} else if fn != nil {
 					_ = job.Do(ctx, fn)
 				}

@@ -19,12 +19,13 @@ const checkInterval = time.Minute
 // WatchJob exports the job's health, for the alert RedlockJobOverdue in docs/alerts.yaml. Call it on
 // every host. within is the deadline of [once.Job.Health]; WatchJob panics if it is negative.
 //
-// WatchJob returns at once. A goroutine checks the job now and then every minute, so a scrape reads no
-// node. If a check cannot tell, as in an outage, the job counts as unhealthy, and its state is
+// WatchJob returns at once. A goroutine checks the job immediately and once a minute, so a scrape does
+// not contact the nodes. If a check fails, as in an outage, the job counts as unhealthy, and its state is
 // "unknown". When ctx ends, the goroutine removes the job's series and exits. It also does so at the
 // first check after the job's client has been closed.
 //
-// If several calls watch the same name and prefix, the job is healthy only if it is for all of them.
+// If several calls watch the same name and prefix, the job counts as healthy only if every call finds
+// it healthy.
 func (m *Metrics) WatchJob(ctx context.Context, job *once.Job, within time.Duration) {
 	if within < 0 {
 		panic("redlockprom: WatchJob with a negative deadline")
@@ -52,7 +53,7 @@ func (w *jobWatcher) run(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(err, redlock.ErrClosed) {
 			return
 		}
-		w.jobs.set(w, &health) // any other error is part of health
+		w.jobs.set(w, &health) // after any other error, health has the state "unknown"
 
 		select {
 		case <-ticker.C:
@@ -77,8 +78,8 @@ var (
 		"When the job was last checked.", []string{"lock", "prefix"}, nil)
 )
 
-// A jobCollector exports the latest check of each watcher. Gauges would not do, because two watchers
-// can have the same labels, as while a program replaces its client.
+// A jobCollector exports the latest check of each job. Two watchers can have the same labels, for example
+// while a program replaces its client. With plain gauges, they would delete each other's series.
 type jobCollector struct {
 	mu     sync.Mutex
 	latest map[*jobWatcher]jobCheck
@@ -94,7 +95,8 @@ type jobCheck struct {
 
 type jobLabels struct{ lock, prefix string }
 
-// outranks reports whether c is worse than other, or else more recent.
+// outranks reports whether to export c instead of other. An unhealthy check takes precedence. If both
+// have the same health, the more recent check does.
 func (c jobCheck) outranks(other jobCheck) bool {
 	if c.healthy != other.healthy {
 		return c.healthy < other.healthy

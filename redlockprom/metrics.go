@@ -36,7 +36,7 @@
 // [Metrics.WatchJob] adds the series of "redlock status -metrics-file" for a job of package once:
 //
 //	redlock_job_healthy{lock,prefix}                    1 if healthy, 0 if failing or unknown
-//	redlock_job_state{lock,prefix,state}                1 for the state of the period that decides, or "none"
+//	redlock_job_state{lock,prefix,state}                1; the state is that of once.Health.Status, or "none"
 //	redlock_job_checked_timestamp_seconds{lock,prefix}  when the job was last checked
 //
 // Lock names often contain dates or IDs, so by default the other metrics omit them. Set

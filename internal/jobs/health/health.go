@@ -48,9 +48,11 @@ type Rule struct {
 	Within   time.Duration // the value of -within, or zero
 }
 
-// Apply reads the periods that the rule needs, but at least atLeast, and judges them. recent must return
-// the job's last n periods, as [history.Job.Recent] does. Apply returns the results of its last call of
-// recent, so an error need not make the verdict unknown.
+// Apply reads the periods that the rule needs, and judges them. It reads no fewer than atLeast periods.
+// recent must return the job's last n periods, as [history.Job.Recent] does.
+//
+// Apply returns the entries and the error of its last call of recent. The verdict is valid despite an
+// error: it is Unknown only if the unread period would have decided it.
 func (r Rule) Apply(atLeast int, recent func(n int) ([]history.Entry, error)) ([]history.Entry, Verdict, error) {
 	periods := max(r.periods(), atLeast)
 	entries, err := recent(periods)

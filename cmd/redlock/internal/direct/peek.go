@@ -14,9 +14,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// peekScript returns the start of the value and the PTTL of each key. GET blocks the server while it
-// copies an application's large value, but a user that is limited to locks may not run GETRANGE. Such a
-// user normally has no access to an application's keys. Redis 6 cannot tell what the user may run.
+// peekScript returns the start of the value and the PTTL of each key. It prefers GETRANGE, because GET
+// blocks the server while it copies a large value. It uses GET if the ACL denies GETRANGE, as that of the
+// lock user does, and on Redis 6, which lacks acl_check_cmd. The lock user normally has no access to an
+// application's keys.
 const peekScript = `local mayRange = redis.acl_check_cmd and redis.acl_check_cmd('GETRANGE', KEYS[1], '0', '255')
 local found = {}
 for i, key in ipairs(KEYS) do

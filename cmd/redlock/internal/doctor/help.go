@@ -66,10 +66,10 @@ FINDINGS:
    copies       records of "once" lack copies; see redlock repair. The search
                 needs SCAN and GET, and stops after about 2s. A note says if
                 it is incomplete
-   endless      with -scan, keys under the prefix have no expiry; it names up to
-                five. Without a prefix, that is only a warning. The scan stops
-                after 1m, or after -connect-timeout if that is longer, and is
-                then UNKNOWN
+   endless      with -scan, keys under the prefix have no expiry. The finding
+                names up to five keys, and is only a warning if there is no
+                prefix. The scan is UNKNOWN if it takes over 1m, or over
+                -connect-timeout if that is longer
    fences       a node has lost fencing counters
    offset       the clocks differ
    step         a clock jumps

@@ -80,7 +80,7 @@ func TestInspectAllShowsStuckKeysAndTheLocksOfOtherLibraries(t *testing.T) {
 	const rows = `\nendless +stuck .*\njob#done:2025-06-27 +stuck .*\nredsync +foreign .*\nshared +held .*\njob#done:2025-06-28 +done .*\n$`
 	assert.Regexp(t, rows, f.Run(0, "inspect -all").Stdout)
 
-	f.Nodes[0].Stop() // it has the rest of the quorum
+	f.Nodes[0].Stop() // the key may still be on a quorum
 	assert.Equal(t, "foreign", states(t, f, "-all")["redsync"])
 }
 
