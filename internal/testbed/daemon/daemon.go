@@ -1,6 +1,6 @@
-// Package daemon runs a database server in a temporary folder. If this process is root, the server
-// runs as an unprivileged user, because such servers refuse to run as root. The server ends with
-// this process, even after a crash.
+// Package daemon runs a server, such as a database, in a temporary folder. If this process is root,
+// the server runs as an unprivileged user, because some servers refuse to run as root. The server
+// ends with this process, even after a crash.
 package daemon
 
 import (
