@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/internal/testbed/proxy"
 )
 
 // Begin implements [cluster.Cluster].
@@ -78,6 +79,7 @@ func (s *server) kill(fault string) {
 	c := s.sim
 	c.mu.Lock()
 	s.down, s.paused, s.held = fault, false, nil
+	s.wakeDialsLocked()
 	links := slices.Clone(c.links)
 	if slices.ContainsFunc(links, func(l *link) bool { return l.server == s && len(l.inFlight) > 0 }) {
 		s.recordEffectLocked(fault)
@@ -118,9 +120,23 @@ func (s *server) resume() {
 	defer s.sim.mu.Unlock()
 	held := s.held
 	s.paused, s.held = false, nil
+	s.wakeDialsLocked()
 	for _, execute := range held {
 		execute()
 	}
+}
+
+// ignoresHandshakeLocked reports whether the client's new connections get no answer. Faults of single
+// requests spare the handshake, as they do in the proxy.
+func (s *server) ignoresHandshakeLocked(client int) bool {
+	stopsTraffic := func(r *rule) bool { return r.concerns(client) && (r.Kind == proxy.Blackhole || r.Kind == proxy.Hold) }
+	return s.down == "" && (s.paused || slices.ContainsFunc(s.rules, stopsTraffic))
+}
+
+// wakeDialsLocked makes the callers of [link.awaitHandshake] check the server's faults again.
+func (s *server) wakeDialsLocked() {
+	close(s.faultEnded)
+	s.faultEnded = make(chan struct{})
 }
 
 // setClock calls set to change the server's clock. It records the clock's offset before and after,

@@ -15,10 +15,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The errors that connections end with.
+// The errors that connections end with. They have the type of real socket errors, which clients retry.
 var (
-	errRefused = errors.New("connection refused")
-	errReset   = &net.OpError{Op: "read", Err: errors.New("connection reset by peer")} // clients retry after socket errors
+	errRefused = &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	errReset   = &net.OpError{Op: "read", Err: errors.New("connection reset by peer")}
 )
 
 // A link is a client's [node.Node] for one server. It has one connection at a time, which delivers
@@ -35,6 +35,7 @@ type link struct {
 
 	// guarded by sim.mu
 	closed   bool
+	broken   bool // a connection has ended, and the server has not answered on a later one
 	uptime   bool // replies report the server's run ID and uptime
 	queue    []queued
 	inFlight []*message    // requests sent on conn and not yet answered
@@ -73,8 +74,12 @@ type queued struct {
 
 func (l *link) String() string { return l.server.store.String() }
 
-// Connect implements [node.Node]. It takes one random network delay.
+// Connect implements [node.Node]. It takes one random network delay, after any wait for a handshake.
 func (l *link) Connect(ctx context.Context) error {
+	if err := l.awaitHandshake(ctx); err != nil {
+		return err
+	}
+
 	dice := l.sim.dice.For(uint64(l.number)).ForText("connect")
 	select {
 	case <-time.After(max(dice.In(l.sim.Plan.Network.Delay.Ends()), 1)):
@@ -90,6 +95,26 @@ func (l *link) Connect(ctx context.Context) error {
 		return errRefused
 	default:
 		return nil
+	}
+}
+
+// awaitHandshake waits while the link needs a new connection, and a fault would leave its handshake
+// unanswered. As with Redis, the caller proceeds as soon as that fault ends.
+func (l *link) awaitHandshake(ctx context.Context) error {
+	for {
+		l.sim.mu.Lock()
+		hangs := l.broken && !l.closed && l.server.ignoresHandshakeLocked(l.client)
+		faultEnded := l.server.faultEnded
+		l.sim.mu.Unlock()
+		if !hangs {
+			return nil
+		}
+
+		select {
+		case <-faultEnded:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }
 
@@ -175,7 +200,7 @@ func (l *link) breakWith(err error) {
 	l.sim.mu.Lock()
 	inFlight, queue := l.inFlight, l.queue
 	l.inFlight, l.queue = nil, nil
-	l.conn = l.sim.newConnection()
+	l.conn, l.broken = l.sim.newConnection(), true
 	closed := l.closed
 	sub, gone := l.sub, closed || l.server.down != ""
 	l.sim.mu.Unlock()

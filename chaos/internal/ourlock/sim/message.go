@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"io"
 	"slices"
 	"time"
@@ -219,7 +218,7 @@ func (m *message) executeLocked(isCopy bool) {
 	var answer node.Answer
 	if m.kind() == proxy.ErrorReply { // the error replaces the execution
 		s.recordEffectLocked(m.fault.name)
-		answer = node.Answer{Vote: node.VoteError, Err: errors.New(m.fault.Reply + " simulated")}
+		answer = node.Answer{Vote: node.VoteError, Err: replyError(m.fault.Reply + " simulated")}
 	} else {
 		answer = s.execute(m)
 	}
@@ -274,6 +273,7 @@ func (m *message) reply() {
 		}
 		return
 	}
+	l.broken = false
 	if i := slices.Index(l.inFlight, m); i >= 0 {
 		l.inFlight = append(l.inFlight[:i:i], l.inFlight[i+1:]...)
 	}

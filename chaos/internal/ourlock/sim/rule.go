@@ -32,6 +32,7 @@ func (s *server) addRule(step *plan.Step, fault proxy.Fault) (end func()) {
 	return func() {
 		s.sim.change(func() {
 			s.rules = slices.DeleteFunc(s.rules, func(other *rule) bool { return other == r })
+			s.wakeDialsLocked()
 			for _, deliver := range r.held {
 				deliver()
 			}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +33,7 @@ type server struct {
 	kept        map[string]string   // the latest value of each key
 	polls       map[string]*message // the latest OpQueue of each value
 	unconfirmed map[string]bool     // faults for which no Seen event has been recorded yet
+	faultEnded  chan struct{}       // closed and replaced by wakeDialsLocked
 
 	process   serverProcess // the current process, or the last one while the server is down
 	snapshots *snapshots    // nil unless the plan restarts nodes from snapshots
@@ -43,6 +43,7 @@ func newServer(c *Cluster, number int) *server {
 	s := &server{
 		sim: c, number: number, clock: clock.NewSkewed(bubble{}), rate: c.Plan.NodeRate(number),
 		kept: map[string]string{}, polls: map[string]*message{}, unconfirmed: map[string]bool{},
+		faultEnded: make(chan struct{}),
 	}
 	s.process.started = -longRunning
 	if slices.Contains(c.Plan.Faults(), plan.RestartStale) {
@@ -54,7 +55,13 @@ func newServer(c *Cluster, number int) *server {
 	return s
 }
 
-var errDiskFull = errors.New("MISCONF simulated")
+// A replyError is an error reply. It implements redis.Error, by which clients tell it from a failed connection.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+func (replyError) RedisError()     {}
+
+const errDiskFull = replyError("MISCONF simulated")
 
 // writes reports whether a server with a full disk must reject the command. Redis rejects a plain
 // SET regardless of the key's state, but rejects a script only when the script attempts a write.
