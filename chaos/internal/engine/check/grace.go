@@ -115,19 +115,24 @@ func (x *index) graceEnds() func(*history.Key) time.Duration {
 	if x.MinGrace == 0 {
 		return func(*history.Key) time.Duration { return 0 }
 	}
-	unreachable, keys := x.unreachable(), x.Keys()
-	recoveries := x.recoveries(unreachable)
+	keys := x.Keys()
+	away, recoveries := map[int][]history.Episode{}, map[int][]history.Span{} // by client
 
 	return func(k *history.Key) (end time.Duration) {
 		if !x.wonQuorum(k.Token) {
 			return 0
 		}
-		for _, recovery := range recoveries {
+		if _, known := away[k.Client]; !known {
+			away[k.Client] = x.away(k.Client)
+			recoveries[k.Client] = x.recoveries(away[k.Client])
+		}
+
+		for _, recovery := range recoveries[k.Client] {
 			end = max(end, x.graceEndAfter(recovery, k))
 		}
 
 		// After the outage of a minority, a waiter holds back only for a key that another holder may have left.
-		for _, e := range unreachable {
+		for _, e := range away[k.Client] {
 			if later := x.graceEndAfter(e.Span, k); later > max(end, k.From) && x.hasRival(keys, k) {
 				end = later
 			}
@@ -161,23 +166,11 @@ func (x *index) hasRival(keys []history.Key, k *history.Key) bool {
 	})
 }
 
-// unreachable returns the faults that can keep a client from connecting. Each lasts until a waiting client
-// must have seen its node come back.
-func (x *index) unreachable() (faults []history.Episode) {
-	for _, e := range x.Faults {
-		if e.Node != 0 && x.stopsDials(e.Fault) {
-			e.To += x.withDrift(reconnectSpacing) + x.Timeout // until the client's next dial has succeeded
-			faults = append(faults, e)
-		}
-	}
-	return faults
-}
-
 // recoveries returns a span for each outage of a majority, from its start until the last of its nodes is no
-// longer unreachable.
-func (x *index) recoveries(unreachable []history.Episode) []history.Span {
+// longer away.
+func (x *index) recoveries(away []history.Episode) []history.Span {
 	// A node that is back counts toward a majority until a holder has had time to repair it.
-	unrepaired := slices.Clone(unreachable)
+	unrepaired := slices.Clone(away)
 	for i := range unrepaired {
 		unrepaired[i].To += x.withDrift(repairTime)
 	}
@@ -187,17 +180,11 @@ func (x *index) recoveries(unreachable []history.Episode) []history.Span {
 		recoveries[i].To = outage.From
 		for j := range unrepaired {
 			if unrepaired[j].Meets(outage) {
-				recoveries[i].To = max(recoveries[i].To, unreachable[j].To)
+				recoveries[i].To = max(recoveries[i].To, away[j].To)
 			}
 		}
 	}
 	return recoveries
-}
-
-// stopsDials reports whether a fault of a node can keep a client from connecting. A real connection needs
-// a handshake, which fails wherever a delete would. The sim backend has no handshake.
-func (x *index) stopsDials(fault string) bool {
-	return isRestart(fault) || x.Backend != "sim" && x.stopsDeletes(fault)
 }
 
 // wonQuorum reports whether a quorum of nodes has stored the token's key.

@@ -1,12 +1,14 @@
 package check_test
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // heldUntilOutage returns a history in which client 1 holds the lock until 1.5 s.
@@ -78,6 +80,65 @@ func TestAWaiterMayKeepItsKeysOnlyForItsGrace(t *testing.T) {
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.wrong, check.Undone(&test.s.inOrder().History).Count, "%v", test.s)
+		})
+	}
+}
+
+func TestOnlyNodesThatWereAwayExcuseAWaitersKeys(t *testing.T) {
+	// A fault hits nodes 1 to 3, for one client or for all.
+	type fault struct {
+		name, reply          string
+		from, to, by, client int
+	}
+	loading := func(from, to int) fault { return fault{name: plan.ErrorReply, reply: "LOADING", from: from, to: to} }
+	busy := func(from, to int) fault { return fault{name: plan.ErrorReply, reply: "BUSY", from: from, to: to} }
+	kill := fault{name: plan.Kill, from: 1000, to: 1100}
+
+	// Client 2 waits from the start, sets its key on those nodes just after 4 s, and gets no lock. Its grace
+	// takes 2 s, and the rollback may take another 1.1 s.
+	for _, test := range []struct {
+		story   string
+		faults  []fault
+		deleted int // 5900 by default
+		wrong   int
+	}{
+		{story: "loading", faults: []fault{loading(3900, 4000)}},
+		{story: "beyond the grace after loading", faults: []fault{loading(3900, 4000)}, deleted: 7800, wrong: 3},
+		{story: "loading that ended long ago", faults: []fault{loading(1000, 2000)}, wrong: 3},
+		{story: "another error reply", faults: []fault{busy(1000, 4000)}, wrong: 3},
+		{story: "a full disk", faults: []fault{{name: plan.DiskFull, from: 1000, to: 4000}}, wrong: 3},
+		{story: "connections that end", faults: []fault{{name: plan.Reset, from: 1000, to: 4000}}, wrong: 3},
+
+		{story: "a restart long ago", faults: []fault{kill}, wrong: 3},
+		{story: "a restart, and then loading", faults: []fault{kill, loading(1100, 4000)}},
+		{story: "a restart, and then only errors", faults: []fault{kill, busy(1200, 2500), busy(2600, 4000)}},
+		{story: "a restart, answers, and then errors", faults: []fault{kill, busy(1700, 4000)}, wrong: 3},
+		{story: "a restart, and then late answers", faults: []fault{kill, {name: plan.Slow, from: 1100, to: 4000, by: 20}}, wrong: 3},
+
+		{story: "a long pause", faults: []fault{{name: plan.Pause, from: 3450, to: 4000}}},
+		{story: "a short pause", faults: []fault{{name: plan.Pause, from: 3550, to: 4000}}, wrong: 3},
+		{story: "two short pauses", faults: []fault{{name: plan.Pause, from: 3300, to: 3600}, {name: plan.Pause, from: 3700, to: 4000}}, wrong: 3},
+		{story: "short faults in a row", faults: []fault{{name: plan.DropReply, from: 3300, to: 3690}, {name: plan.Pause, from: 3700, to: 4000}}},
+		{story: "a short loss of requests", faults: []fault{{name: plan.DropRequest, from: 3700, to: 4000}}, wrong: 3},
+		{story: "a partition", faults: []fault{{name: plan.Partition, from: 3000, to: 4000, client: 2}}},
+		{story: "another client's partition", faults: []fault{{name: plan.Partition, from: 3000, to: 4000, client: 3}}, wrong: 3},
+		{story: "replies after the timeout", faults: []fault{{name: plan.Slow, from: 3000, to: 4000, by: 80}}},
+		{story: "replies within the timeout", faults: []fault{{name: plan.Slow, from: 3000, to: 4000, by: 20}}, wrong: 3},
+	} {
+		t.Run(test.story, func(t *testing.T) {
+			s := heldUntilOutage().asks(100, 2).with(func(h *history.Header) { h.Backend, h.Prompt = "sim", true })
+			deleted := cmp.Or(test.deleted, 5900)
+			for node := 1; node <= 3; node++ {
+				for _, f := range test.faults {
+					size := &history.FaultSize{By: ms(f.by), Reply: f.reply}
+					s.then(f.from, history.Event{Kind: history.Fault, Fault: f.name, Node: node, Client: f.client, Size: size})
+					s.heals(f.to, f.name, node, f.client)
+				}
+				s.keeps(4010, node, 2, "b", 14_000).deletes(deleted, node, "b", "b")
+			}
+			s.fails(deleted-10, 2, history.IsHeld, 0).calm(15_000)
+
+			require.Equal(t, test.wrong, check.Undone(&s.inOrder().History).Count, "%v", s)
 		})
 	}
 }
