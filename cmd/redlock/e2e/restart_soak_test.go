@@ -191,7 +191,11 @@ func (f fleet) restartLoading(t *testing.T, loading time.Duration) {
 			}
 			began := time.Now()
 			assert.Eventually(t, func() bool { return !isLoading(s) }, limit, 50*time.Millisecond, "%s has loaded", s)
-			assert.Greater(timing, time.Since(began), loading-time.Second, "%s replies with LOADING", s)
+
+			// Much longer loading would hide an overlap, because the holder's lease would end first.
+			took := time.Since(began)
+			assert.Greater(timing, took, loading-time.Second, "%s replies with LOADING", s)
+			assert.Less(timing, took, loading+5*time.Second, "%s replies with LOADING", s)
 		})
 	}
 	group.Wait()
