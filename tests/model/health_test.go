@@ -17,24 +17,13 @@ func (m *lockModel) setFailing(i int, executes bool) {
 	}
 }
 
-// setDown records that node i refuses connections from now on.
-func (m *lockModel) setDown(i int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.downSince[i], m.downUntil[i] = m.log.now(), time.Hour
-	m.noteOutageLocked(i)
-}
-
 // setRecovered records that the fault of node i has ended.
 func (m *lockModel) setRecovered(i int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.failedUntil[i] = m.log.now()
 	m.unreachableUntil[i] = min(m.unreachableUntil[i], m.log.now())
-	if m.downUntil[i] == time.Hour {
-		m.downUntil[i] = m.log.now() + modelReconnectSpacing
-		m.noteOutageLocked(i)
-	}
+	m.noteRecoveryLocked(i)
 }
 
 // setRestarted records that node i restarts now.

@@ -8,7 +8,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// This file has the rules Confirm and Grace of docs/algorithm.md.
+// This file has the rules Away, Confirm and Grace of docs/algorithm.md.
 
 const (
 	// modelRestartTTL is so long that a restarted node cannot count on the next renewal.
@@ -18,6 +18,11 @@ const (
 	// before it dials a node whose connection has ended again.
 	modelRepairTime       = 250 * time.Millisecond
 	modelReconnectSpacing = 500 * time.Millisecond
+
+	// A node is away if a new connection gets no answer for modelSlowRedial. A client asks a failing node
+	// again after modelRedialPause.
+	modelSlowRedial  = 500 * time.Millisecond
+	modelRedialPause = 40 * time.Millisecond
 )
 
 // modelGrace returns how long a waiter holds back after the outage of a majority.
@@ -33,9 +38,18 @@ func (j *modelJob) restartEmpty() {
 		w.model.awaitRepair(holder, i, 0)
 	}
 
-	if s.nodes > 1 && r.chance(0.5) {
+	isRolling := s.nodes > 1 && r.chance(0.5)
+	var loading time.Duration
+	if snapshot := newModelRand(s.seed, "loading"); snapshot.chance(0.5) {
+		loading = snapshot.between(0, 2*modelGrace(modelRestartTTL))
+		if isRolling {
+			loading /= time.Duration(s.nodes) // all restarts must fit into the job
+		}
+	}
+
+	if isRolling {
 		for _, i := range r.Perm(s.nodes) {
-			w.stopAndForget(r.between(0, 300*time.Millisecond), i)
+			w.stopAndForget(r.between(0, 300*time.Millisecond), loading, i)
 			back := w.log.now()
 			time.Sleep(modelRepairTime + modelSettle)
 			w.model.awaitRepair(holder, i, back)
@@ -44,7 +58,7 @@ func (j *modelJob) restartEmpty() {
 		return
 	}
 
-	w.stopAndForget(r.between(modelSettle, time.Second), r.Perm(s.nodes)...)
+	w.stopAndForget(r.between(modelSettle, time.Second), loading, r.Perm(s.nodes)...)
 	back := w.log.now()
 	time.Sleep(modelRepairTime)
 	w.model.checkStopped(holder)
@@ -52,13 +66,23 @@ func (j *modelJob) restartEmpty() {
 	w.model.checkGrace(holder, back)
 }
 
-// stopAndForget keeps the nodes down for d, and starts them without their data.
-func (w *modelWorld) stopAndForget(d time.Duration, nodes ...int) {
+// stopAndForget keeps the nodes down for d, and starts them without their data. They then answer LOADING
+// for the given time, as a server does whose snapshot predates the lock.
+func (w *modelWorld) stopAndForget(d, loading time.Duration, nodes ...int) {
 	for _, i := range nodes {
-		w.startFault(i, modelFault{description: modelDown, start: w.nodes[i].Down})
+		w.startFault(i, modelDown(w.nodes[i]))
 		w.model.lose(i, "empty restart", (*redlocktest.Node).Forget)
 	}
 	time.Sleep(d)
+
+	if loading > 0 {
+		w.log.count("loading after a restart")
+		for _, i := range nodes {
+			w.startFault(i, modelLoading(w.nodes[i]))
+			w.nodes[i].Up()
+		}
+		time.Sleep(loading)
+	}
 	for _, i := range nodes {
 		w.recoverNode(i)
 	}
@@ -122,16 +146,86 @@ func (m *lockModel) checkGrace(h *modelHold, back time.Duration) {
 	}
 }
 
-// noteOutageLocked runs when node i goes down or comes back. If a majority has been down with it or shortly
-// before it, a waiter's grace begins as soon as its client has reconnected to one of those nodes. After the
+// A modelAbsence says when clients may count a node as away. A time of an hour means that it has not come yet.
+type modelAbsence struct {
+	since, until             time.Duration // until is 0 if the node has never been away
+	silentSince, silentUntil time.Duration // the latest period in which a client may have had no answer
+}
+
+// noteFault runs just before a fault of node i begins.
+func (m *lockModel) noteFault(i int, symptom modelSymptom) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	a, now := &m.absences[i], m.log.now()
+
+	// A node stays away for a client that gets no answer between two faults.
+	isStillAway := a.until > now && m.isUnheardLocked(i)
+	if symptom == modelRefuses || symptom == modelSilent && isStillAway {
+		m.goAwayLocked(i, isStillAway)
+	}
+	if symptom != modelSilent {
+		return
+	}
+
+	if a.silentUntil <= now {
+		a.silentSince = now
+	}
+	a.silentUntil = time.Hour
+	since := a.silentSince
+	time.AfterFunc(max(since+modelSlowRedial-now, 1), func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if a.silentSince == since && a.silentUntil > m.log.now() && a.until != time.Hour {
+			m.goAwayLocked(i, false)
+			if m.failedUntil[i] != time.Hour {
+				m.noteRecoveryLocked(i)
+			}
+		}
+	})
+}
+
+// isUnheardLocked reports whether an open client may have had no answer from node i since its latest fault.
+func (m *lockModel) isUnheardLocked(i int) bool {
+	for owner, p := range m.processes {
+		if !m.closed[owner] && m.wasUnseenLocked(p, i, m.log.now()-modelLatency) {
+			return true
+		}
+	}
+	return false
+}
+
+// goAwayLocked records that node i is away until its fault ends.
+func (m *lockModel) goAwayLocked(i int, isStillAway bool) {
+	a := &m.absences[i]
+	if !isStillAway {
+		a.since = m.log.now()
+	}
+	a.until = time.Hour
+	m.noteOutageLocked(i)
+}
+
+// noteRecoveryLocked runs when the fault of node i has ended.
+func (m *lockModel) noteRecoveryLocked(i int) {
+	a, now := &m.absences[i], m.log.now()
+	if a.silentUntil == time.Hour {
+		a.silentUntil = now + modelNodeTimeout + modelRedialPause // a lost read times out, and the client asks again
+	}
+	if a.until == time.Hour {
+		a.until = now + modelReconnectSpacing
+		m.noteOutageLocked(i)
+	}
+}
+
+// noteOutageLocked runs when node i goes away or comes back. If a majority has been away with it or shortly
+// before it, a waiter's grace begins as soon as its client has an answer from one of those nodes. After the
 // outage of a minority, a waiter has a grace only if it finds another value.
 func (m *lockModel) noteOutageLocked(i int) {
 	m.displaceUntil = m.log.now() + modelReconnectSpacing + modelGrace(slices.Max(m.scenario.ttls()))
 
-	down := slices.DeleteFunc(slices.Clone(m.downUntil), func(until time.Duration) bool {
-		return until == 0 || until < m.downSince[i]-modelRepairTime
+	away := slices.DeleteFunc(slices.Clone(m.absences), func(a modelAbsence) bool {
+		return a.until == 0 || a.until < m.absences[i].since-modelRepairTime
 	})
-	if len(m.nodes)-len(down) < m.scenario.quorum() {
+	if len(m.nodes)-len(away) < m.scenario.quorum() {
 		m.graceUntil = m.displaceUntil
 	}
 }

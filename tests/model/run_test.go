@@ -42,7 +42,7 @@ var modelGuardedFeatures = []string{
 var modelSimultaneousFeatures = []string{"refused holder", "repair", "node fault", "skip", "queue grant", "fencing token"}
 
 // modelEmptyRestartFeatures is like modelFeatures, for the restarts without data.
-var modelEmptyRestartFeatures = []string{"repair after a restart", "loss after a restart", "grace"}
+var modelEmptyRestartFeatures = []string{"repair after a restart", "loss after a restart", "loading after a restart", "grace"}
 
 const modelFeatureFloor = 5
 

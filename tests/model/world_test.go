@@ -146,10 +146,8 @@ func (w *modelWorld) injectFaults() {
 func (w *modelWorld) failNode(i int, r modelRand) { w.startFault(i, newModelFault(w.nodes[i], r)) }
 
 func (w *modelWorld) startFault(i int, fault modelFault) {
+	w.model.noteFault(i, fault.symptom)
 	w.model.setFailing(i, fault.executes)
-	if fault.description == modelDown {
-		w.model.setDown(i)
-	}
 	w.log.printf("%v: %s", w.nodes[i], fault.description)
 	w.log.count("node fault")
 	fault.start() // comes last, because a client may pause in the callback of a failed request
@@ -174,30 +172,55 @@ func (w *modelWorld) recoverNode(i int) {
 type modelFault struct {
 	description string
 	executes    bool // the node still executes each request on arrival
+	symptom     modelSymptom
 	start       func()
 }
 
-// modelDown describes the fault in which a node refuses connections.
-const modelDown = "down"
+// A modelSymptom is what a fault means for the rule Away of docs/algorithm.md.
+type modelSymptom int
+
+const (
+	modelAnswers modelSymptom = iota // the node answers in time
+	modelSilent                      // requests may get no answer in time
+	modelRefuses                     // the node refuses connections, or is loading
+)
+
+// modelSymptomOfDelay returns the symptom of a node that replies d after a request has crossed the client's link.
+func modelSymptomOfDelay(d time.Duration) modelSymptom {
+	if d+modelLatency < modelNodeTimeout {
+		return modelAnswers
+	}
+	return modelSilent
+}
+
+func modelDown(n *redlocktest.Node) modelFault {
+	return modelFault{description: "down", symptom: modelRefuses, start: n.Down}
+}
+
+func modelLoading(n *redlocktest.Node) modelFault {
+	return modelFault{description: "loading", symptom: modelRefuses, start: func() { n.Answer(errors.New("LOADING")) }}
+}
 
 // newModelFault returns a random fault for n.
 func newModelFault(n *redlocktest.Node, r modelRand) modelFault {
 	const all = 1 << 20
 	switch r.IntN(6) {
 	case 0:
-		return modelFault{description: modelDown, start: n.Down}
+		return modelDown(n)
 	case 1:
-		return modelFault{description: "hangs", start: n.Hang}
+		return modelFault{description: "hangs", symptom: modelSilent, start: n.Hang}
 	case 2:
-		return modelFault{description: "replies with errors", start: func() { n.Answer(errors.New("LOADING")) }}
+		return modelLoading(n)
 	case 3:
-		return modelFault{description: "drops replies", executes: true, start: func() { n.DropReplies(all) }}
+		return modelFault{description: "drops replies", executes: true, symptom: modelSilent, start: func() { n.DropReplies(all) }}
 	case 4:
 		count, d := 1+r.IntN(5), r.between(0, 300*time.Millisecond)
-		return modelFault{description: fmt.Sprintf("gets %d requests %v late", count, d), start: func() { n.DeliverLate(count, d) }}
+		description := fmt.Sprintf("gets %d requests %v late", count, d)
+		return modelFault{description: description, symptom: modelSymptomOfDelay(d + modelLatency), start: func() { n.DeliverLate(count, d) }}
 	default:
 		d := r.between(modelLatency, modelNodeTimeout)
-		return modelFault{description: fmt.Sprintf("replies after %v", d), executes: true, start: func() { n.Slow(d) }}
+		description := fmt.Sprintf("replies after %v", d)
+		return modelFault{description: description, executes: true, symptom: modelSymptomOfDelay(d), start: func() { n.Slow(d) }}
 	}
 }
 
