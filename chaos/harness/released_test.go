@@ -23,7 +23,7 @@ type releasedScenario struct {
 // later release covers the scenarios, keys, spellings and defaults that it added. Never regenerate
 // the data, because it is the reference for backward compatibility.
 func TestScenarioFilesOfAReleaseKeepTheirMeaning(t *testing.T) {
-	for _, commit := range []string{"301a50e", "ed338729", "1bca0070", "f5a19a61", "f63b5ae7"} {
+	for _, commit := range []string{"301a50e", "ed338729", "1bca0070", "f5a19a61", "f63b5ae7", "e03a4d4f"} {
 		t.Run(commit, func(t *testing.T) { checkReleasedScenarios(t, "testdata/"+commit+".jsonl") })
 	}
 }

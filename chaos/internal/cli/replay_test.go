@@ -152,6 +152,8 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 		{"testdata/ed338729-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
 		{"testdata/f5a19a61.jsonl", "plan tickets-sets-losses, seed 1", true},
 		{"testdata/f63b5ae7.jsonl", "plan tickets-sets-losses, seed 1", true},
+		{"testdata/e03a4d4f.jsonl", "plan attack, seed 1", true},
+		{"testdata/e03a4d4f-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
 	} {
 		released, err := os.ReadFile(test.file)
 		require.NoError(t, err)

@@ -25,18 +25,7 @@ const module = "github.com/quorumlock/redlock"
 
 // brokenOnPurpose lists the lines of the release that no longer compile because of a change that
 // has a row in CHANGELOG.md. An entry is a position in the release, such as "docs/usage.md:21".
-var brokenOnPurpose = []string{
-	// These lines start and stop the example's servers with chaos/testbed, which is now internal.
-	"examples/settlement/main.go:30",
-	"examples/settlement/masters.go:10",
-	"examples/settlement/process.go:12",
-	"examples/settlement/process.go:13",
-	"examples/settlement/process.go:100",
-	"examples/settlement/scenario.go:109",
-	"examples/settlement/scenario.go:135",
-	"examples/settlement/scenario.go:151",
-	"examples/settlement/server.go:19",
-}
+var brokenOnPurpose = []string{}
 
 var (
 	exampleFunction = regexp.MustCompile(`(?m)^func Example\w*\(\)`)

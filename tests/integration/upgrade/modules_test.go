@@ -24,8 +24,9 @@ func TestTheReleasedModulesBuildWithTheCurrentLibrary(t *testing.T) {
 		require.NoError(t, err, "%s", output)
 	}
 
-	// CHANGELOG.md tells users to upgrade chaos, redlockotel and redlockprom with the library. Add
-	// them after the next release.
-	runGo("work", "init", library, filepath.Join(released, "redlockgocron"))
-	runGo("build", "./redlockgocron")
+	runGo("work", "init", library)
+	for _, module := range []string{"chaos", "redlockgocron", "redlockotel", "redlockprom"} {
+		runGo("work", "use", filepath.Join(released, module))
+	}
+	runGo("build", "./chaos/harness", "./redlockgocron", "./redlockotel", "./redlockprom")
 }
