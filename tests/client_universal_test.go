@@ -50,6 +50,21 @@ func TestNewFromUniversalRefusesClientsWhoseServerItCannotKnow(t *testing.T) {
 	}
 }
 
+func TestAMultiDBClientIsRefusedWithoutAdviceToPassItsMembers(t *testing.T) {
+	servers, stop := embedded.Start(2)
+	t.Cleanup(stop)
+	regions, err := redis.NewMultiDBClient(t.Context(), &redis.MultiDBOptions{
+		Clients: []redis.MultiDBClientConfig{{Options: servers[0].Options()}, {Options: servers[1].Options()}},
+	})
+	require.NoError(t, err)
+
+	_, err = redlock.NewFromUniversal([]redis.UniversalClient{closedAtEnd(t, regions)}, nil)
+
+	require.ErrorIs(t, err, redlock.ErrInvalid)
+	assert.ErrorContains(t, err, "servers that share no data")
+	assert.NotContains(t, err.Error(), "that it wraps")
+}
+
 func TestEachUniversalClientIsOneNode(t *testing.T) {
 	var clients []redis.UniversalClient
 	for _, opt := range []*redis.UniversalOptions{
