@@ -107,7 +107,10 @@ func TestSoakATickDoesNotRestartABadRunThatIsBeingStopped(t *testing.T) {
 	holder := h.startBadRun(bad)
 
 	lateTick := h.shell(bad.command)
-	h.stopBadRun(bad, nil, func() { lateTick.start() })
+	h.stopBadRun(bad, nil, func() {
+		lateTick.start()
+		h.awaitWaiters(bad.job, 2) // a first attempt could overtake skip during the handoff
+	})
 
 	assert.NotZero(t, holder.end())
 	assertSkips(t, lateTick)
@@ -126,7 +129,10 @@ func TestSoakStoppingABadRunUnderASharedLockLetsTheOtherJobRun(t *testing.T) {
 	h.awaitWaiters("database", 2)
 
 	lateTick := h.shell(bad.command)
-	h.stopBadRun(bad, nil, func() { lateTick.start() })
+	h.stopBadRun(bad, nil, func() {
+		lateTick.start()
+		h.awaitWaiters("database", 3) // the tick queues for the shared lock, and not for the job's lock
+	})
 
 	assert.NotZero(t, holder.end())
 	assertSkips(t, badWaiter)
