@@ -119,6 +119,37 @@ func holdUntilShutdown(t *testing.T, n *network, count int) (*redlock.Client, []
 }
 
 // Each release in progress has a goroutine.
+func TestShutdownAfterASignalStillReleasesItsLocks(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		withNetwork(t, count, 10*ms, func(t *testing.T, n *network) {
+			client, locks := holdUntilShutdown(t, n, 3)
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			require.NoError(t, client.Shutdown(ended))
+
+			standby := n.client(t, nil)
+			for _, lock := range locks {
+				assert.NoError(t, standby.TryDo(t.Context(), lock.Name(), time.Minute, nothing))
+			}
+		})
+	}
+}
+
+func TestShutdownAfterASignalGivesUpAfterASecond(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		withNetwork(t, count, 10*ms, func(t *testing.T, n *network) {
+			client, _ := holdUntilShutdown(t, n, 3)
+			for _, server := range n.servers {
+				server.Hang()
+			}
+
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			assert.Equal(t, time.Second, durationOf(func() { assert.ErrorIs(t, client.Shutdown(ended), context.Canceled) }))
+		})
+	}
+}
+
 func TestShutdownLimitsItsConcurrentReleases(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{ReleaseOnShutdown: true}, func(t *testing.T, c *fixture) {
 		locks := make([]*redlock.Lock, 3000)
