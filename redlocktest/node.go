@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
@@ -16,11 +17,19 @@ import (
 
 // Errors that a real server or its network would cause.
 var (
-	errRefused = errors.New("connection refused")
+	errRefused = refusedError{}
 	errReset   = resetError{}
 	errExpire  = errors.New("ERR invalid expire time")
 	errNoFence = errors.New("ERR no fence is left")
 )
+
+// A refusedError wraps the error of a failed dial, so that clients retry as they do while Redis restarts.
+type refusedError struct{}
+
+func (refusedError) Error() string { return "connection refused" }
+func (refusedError) Unwrap() error {
+	return &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+}
 
 // A resetError wraps the error of a closed socket, so that clients retry as after a real reset.
 type resetError struct{}

@@ -110,7 +110,7 @@ func TestTokensAreUniqueAndUnordered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		first := &tokenRecorder{Node: nodes[0]}
-		client, err := redlock.NewFrom([]node.Node{first, nodes[1], nodes[2]}, nil)
+		client, err := redlock.NewFrom([]node.Node{first, nodes[1], nodes[2]}, &redlock.Options{RetryFor: -1}) // one attempt per call
 		require.NoError(t, err)
 		defer client.Close()
 		failed := 0
