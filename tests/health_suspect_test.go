@@ -295,6 +295,26 @@ func TestWaitersBesideAHungNodeDoNotWaitForItsProbes(t *testing.T) {
 	}
 }
 
+// Each first attempt meets a contender, and is then one vote short, which only the hung node could give. While
+// an attempt waits for that vote, its own key blocks the contender.
+func TestContendedAttemptsRarelyWaitForAHungNode(t *testing.T) {
+	const calls, roundTrip = 200, 100 * time.Microsecond
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		hung(t, c)
+		c.nodes[1].Slow(roundTrip)
+
+		slow := 0
+		for range calls {
+			occupy("contender", 0, c.nodes[0])
+			time.AfterFunc(instant, func() { c.nodes[0].Delete(lockName) })
+			if durationOf(func() { require.NoError(t, c.held(time.Minute).Release(t.Context())) }) > 10*roundTrip {
+				slow++
+			}
+		}
+		assert.Less(t, slow, calls/20)
+	})
+}
+
 func TestARecoveredSuspectConfirmsAHolder(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		makeRecoveredSuspect(t, c)
