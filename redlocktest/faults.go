@@ -132,6 +132,8 @@ func (n *Node) Forget() {
 
 // Answer makes the node reject every command with VoteError and err, without changing anything,
 // like a server that is loading, out of memory or read-only. A nil err restores normal behavior.
+// Clients read the first word of err as they do with Redis, so "LOADING" is an outage that they retry,
+// and after which waiters have a grace.
 func (n *Node) Answer(err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

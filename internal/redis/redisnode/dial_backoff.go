@@ -1,6 +1,7 @@
 package redisnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -20,12 +21,16 @@ const (
 	maxPatientDials = 2
 )
 
+// MaxConfigRedial is the longest backoff after an error that only an operator can fix. A server logs each
+// refused login, and may alert on them.
+const MaxConfigRedial = 10 * time.Second
+
 // A redial decides when a sender dials again, and which error requests get until then. It does no
 // I/O, and is guarded by the sender's mutex.
 //
-// The backoff grows after each failure, up to a second, and is reset when a new connection answers a
-// command. A dial that fails during the backoff does not prolong it. Each pause has a jitter of ±50%,
-// so that clients that see the same stall do not all reconnect at the same moment.
+// The backoff grows after each failure, up to a second or MaxConfigRedial, and is reset when a new
+// connection answers a command. A dial that fails during the backoff does not prolong it. Each pause has a
+// jitter of ±50%, so that clients that see the same stall do not all reconnect at the same moment.
 //
 // The requests of a patient node wait through several dials. Such a node therefore dials once per
 // second while requests wait, instead of once per call.
@@ -43,6 +48,7 @@ type redial struct {
 	pause   time.Duration // the current backoff, without jitter
 
 	took     time.Duration // duration of the last successful dial and handshake
+	fastest  time.Duration // the least value that took has had
 	progress time.Time     // when a dial last completed a round trip
 	silentAt time.Time     // when the server last proved unresponsive; zero if it has responded since
 }
@@ -173,17 +179,20 @@ func (r *redial) recovered() {
 func (r *redial) dialSucceeded(took time.Duration) {
 	*r = redial{
 		patience: r.patience, latest: r.latest, dials: r.dials, pause: r.pause, progress: r.progress,
-		known: true, took: took,
+		known: true, took: took, fastest: min(cmp.Or(r.fastest, took), took),
 	}
 }
 
 // dialFailed records a failed dial.
 func (r *redial) dialFailed(err error, now time.Time) {
-	if now.Before(r.until) {
+	switch {
+	case now.Before(r.until):
 		// Connect dials during the backoff too. If that made the backoff grow, requests would still be
 		// refused long after a brief outage.
 		r.failed = err
-	} else {
+	case errors.Is(err, node.ErrConfig):
+		r.backOff(err, now, min(2*r.pause, MaxConfigRedial))
+	default:
 		r.backOff(err, now, min(2*r.pause, maxRedial))
 	}
 
