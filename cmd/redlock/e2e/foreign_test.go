@@ -22,6 +22,26 @@ func TestAnApplicationsKeyDoesNotSkipTheJobSilently(t *testing.T) {
 	}
 }
 
+func TestAHashUnderTheNameIsNeitherAnOutageNorARefusedLogin(t *testing.T) {
+	masters := start(t)
+	masters.do(t, "HSET lock field value")
+	for line, status := range map[string]int{
+		"run":                      75,
+		"run -held-exit 0":         75,
+		"run -held-exit 9":         9,
+		"run -wait forever":        75,
+		"once -keep 1h":            75,
+		"once -period day -tz UTC": 75,
+	} {
+		c := masters.command(t, strings.Fields(line+" lock echo runs")...)
+
+		assert.Equal(t, status, c.run(), line)
+		assert.Empty(t, c.output(), line)
+		assert.Contains(t, c.errors(), "another program", line)
+		assert.NotRegexp(t, "quorum|credentials", c.errors(), line)
+	}
+}
+
 func TestAWaitForAnApplicationsKeyIsLogged(t *testing.T) {
 	for _, line := range []string{"run -wait forever", "once -period 366d -skew 0"} {
 		masters := start(t)

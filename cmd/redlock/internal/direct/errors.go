@@ -2,8 +2,8 @@ package direct
 
 import (
 	"errors"
-	"strings"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/redis/cluster"
@@ -25,19 +25,16 @@ func NodeError(err error) error {
 		return nil
 	}
 	code, text := exit.CodeOf(err), display.Text(err.Error())
-	switch code {
-	case exit.NoQuorum:
+	failed, isQuorumError := errors.AsType[*redlock.QuorumError](err)
+	switch {
+	case code == exit.Held && isQuorumError && errors.Is(err, redlock.ErrNoQuorum): // see exit.CodeOf
+		text = "another program uses a key of " + display.Value(failed.Name) + " for a different type, such as a hash; use another name or -prefix"
+	case code == exit.NoQuorum:
 		text += "; check the nodes with redlock doctor"
-	case exit.NoRights:
+	case code == exit.NoRights:
 		text += "; check the credentials and the user's ACL"
 	}
 	return &exit.Error{Code: code, Err: errors.New(text)}
-}
-
-// IsWrongType reports whether err says that another program stores a different type, such as a hash,
-// under the key. Redis 6 puts other text first if the error comes from a script.
-func IsWrongType(err error) bool {
-	return redisnode.IsReply(err) && strings.Contains(err.Error(), "WRONGTYPE")
 }
 
 // IsGone reports whether err is a timeout or a network error, rather than a server's reply. The

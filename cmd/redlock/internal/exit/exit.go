@@ -24,7 +24,7 @@ const (
 	Internal        Code = 70  // an unexpected error in redlock itself
 	CannotFork      Code = 71  // the system could not create a process
 	NotRecorded     Code = 73  // "redlock once" could not record a success, or "redlock status" could not write -metrics-file
-	Held            Code = 75  // another client holds the lock
+	Held            Code = 75  // another client holds the lock, or another program uses its key
 	Lost            Code = 76  // the lock was lost before the job had ended
 	NoRights        Code = 77  // authentication or ACL errors prevent a quorum
 	Finding         Code = 78  // redlock doctor: a check has failed
@@ -69,20 +69,31 @@ func CodeOf(err error) Code {
 	}
 }
 
-// codeOfOutage returns NoRights if denied access alone prevents a quorum, and otherwise NoQuorum.
+// codeOfOutage returns Held if keys of another type alone prevent a quorum, as for another program's
+// string. It returns NoRights if denied access does, and otherwise NoQuorum.
 func codeOfOutage(err error) Code {
 	var failed *redlock.QuorumError
 	if !errors.As(err, &failed) {
 		return NoQuorum
 	}
-	refused := 0
+
+	foreign, refused := 0, 0
 	for _, n := range failed.Nodes {
-		if errors.Is(n.Err, node.ErrConfig) || redisnode.IsRefusedLogin(n.Err) || redisnode.IsDenied(n.Err) {
+		switch {
+		case redisnode.IsWrongType(n.Err):
+			foreign++
+		case errors.Is(n.Err, node.ErrConfig) || redisnode.IsRefusedLogin(n.Err) || redisnode.IsDenied(n.Err):
 			refused++
 		}
 	}
-	if refused > 0 && refused > len(failed.Nodes)-failed.Need { // Nodes is empty if the wait ended before any attempt
+
+	spare := max(len(failed.Nodes)-failed.Need, 0) // Nodes is empty if the wait ended before any attempt
+	switch {
+	case foreign > spare:
+		return Held
+	case foreign+refused > spare: // restoring the access would give a quorum
 		return NoRights
+	default:
+		return NoQuorum
 	}
-	return NoQuorum
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -55,13 +56,13 @@ func (r reader) look(ctx context.Context, name string) (*redlock.LookResult, err
 	if failed, ok := errors.AsType[*redlock.QuorumError](err); ok {
 		seen = &redlock.LookResult{Name: name, Need: failed.Need, Nodes: slices.Clone(failed.Nodes)}
 	}
-	if seen == nil || !slices.ContainsFunc(seen.Nodes, func(n redlock.NodeResult) bool { return direct.IsWrongType(n.Err) }) {
+	if seen == nil || !slices.ContainsFunc(seen.Nodes, func(n redlock.NodeResult) bool { return redisnode.IsWrongType(n.Err) }) {
 		return seen, err
 	}
 
 	var other redlock.Holding
 	for i, reply := range r.servers.Peek(ctx, r.prefix, []string{name})[0] {
-		if !direct.IsWrongType(seen.Nodes[i].Err) || !reply.Found.Known {
+		if !redisnode.IsWrongType(seen.Nodes[i].Err) || !reply.Found.Known {
 			continue
 		}
 		seen.Nodes[i].Vote = node.VoteForeign

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/jobs/jobrun"
 	"github.com/quorumlock/redlock/internal/jobs/record"
@@ -23,6 +24,9 @@ func (v *invocation) refused(ctx context.Context, o jobrun.Outcome) error {
 	switch {
 	case errors.Is(err, jobrun.ErrTooOld):
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because its record may have expired during the wait; if no other host has run it, retry with -for %s", v.periodID())
+	case errors.Is(err, redlock.ErrNoQuorum) && exit.CodeOf(err) == exit.Held: // the key has another type
+		v.outcome.Outcome = "held"
+		return exit.Errorf(v.notRunStatus(), "the job did not run, because %w", direct.NodeError(err))
 	case !jobrun.IsHeld(err):
 		return v.explainRestarts(err)
 	case v.outcome.Delay != nil: // other hosts may have skipped the job, expecting this host to run it
