@@ -155,8 +155,10 @@ func TestOneSlowConnectionCausesNoGrace(t *testing.T) {
 
 		lock := mustAcquire(t, n.client(t, nil), jobTTL)
 		standby := startStandby(t, client)
+		time.Sleep(time.Second)
 
-		n.beginAtOnce(applyTo(fate{delay: time.Second}, func(_, p packet, age time.Duration) bool { return p.isLockCommand() && age < 10*ms }))
+		isEarly := func(_, p packet, age time.Duration) bool { return p.isLockCommand() && age < 10*ms }
+		n.beginAtOnce(applyTo(fate{delay: time.Second}, isEarly))
 		n.closeConnections()
 		time.Sleep(1500 * ms)
 		requirePromptHandoff(t, lock, standby)
