@@ -25,7 +25,7 @@ func TestTheReleasedModulesBuildWithTheCurrentLibrary(t *testing.T) {
 	}
 
 	runGo("work", "init", library)
-	for _, module := range []string{"chaos", "redlockgocron", "redlockotel", "redlockprom"} {
+	for _, module := range []string{"chaos", "internal/testbed", "redlockgocron", "redlockotel", "redlockprom"} {
 		runGo("work", "use", filepath.Join(released, module))
 	}
 	runGo("build", "./chaos/harness", "./redlockgocron", "./redlockotel", "./redlockprom")
