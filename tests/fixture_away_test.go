@@ -22,7 +22,9 @@ const (
 	readOnlyReply  = "READONLY You can't write against a read only replica."
 )
 
-func (p packet) isLogin() bool { return p.toServer && (p.contains("\r\nhello\r\n") || p.contains("\r\nauth\r\n")) }
+func (p packet) isLogin() bool {
+	return p.toServer && (p.contains("\r\nhello\r\n") || p.contains("\r\nauth\r\n"))
+}
 
 // isSet reports whether p sets a lock's key, in an attempt or a repair.
 func (p packet) isSet() bool { return p.toServer && p.contains("\r\nset\r\n") }
