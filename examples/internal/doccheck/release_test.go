@@ -30,6 +30,9 @@ var brokenOnPurpose = []string{}
 var (
 	exampleFunction = regexp.MustCompile(`(?m)^func Example\w*\(\)`)
 	errInternal     = errors.New("internal packages may change")
+
+	// missingOwnMember matches only the example's own types, whose names have no package.
+	missingOwnMember = regexp.MustCompile(`\(type \*?\w+ has no field or method`)
 )
 
 func TestGoBlocksOfTheReleaseCompile(t *testing.T) {
@@ -163,9 +166,14 @@ func (c *exampleChecker) check(importPath string) *types.Package {
 		return pkg
 	}
 
+	importsInternal := false // the errors of imports come first
 	config := &types.Config{Importer: c, Error: func(err error) {
-		if !strings.Contains(err.Error(), errInternal.Error()) {
-			c.problems = append(c.problems, err.Error())
+		switch text := err.Error(); {
+		case strings.Contains(text, errInternal.Error()):
+			importsInternal = true
+		case importsInternal && missingOwnMember.MatchString(text): // the type embeds one that Import has refused
+		default:
+			c.problems = append(c.problems, text)
 		}
 	}}
 	pkg, _ := config.Check(importPath, c.fset, c.sources[importPath], nil) // reported through config.Error
