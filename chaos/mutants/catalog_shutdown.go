@@ -4,7 +4,7 @@ package main
 var shutdownMutants = []Mutant{
 	{
 		Name: "shutdown-skips-the-flush", Breaks: "Shutdown does not send the deletes that are pending in the background cleanup",
-		Edits:  []Edit{{"Client.flush", "c.nodes.Flush(ctx)", "hit[[]string](nil)"}},
+		Edits:  []Edit{{"Client.flush", "c.nodes.Flush(limit)", "hit[[]string](nil)"}},
 		Trials: byTest("TestShutdownDeletesKeysThatACancelledReleaseLeft"), Killers: []string{killTest},
 	},
 	{
