@@ -15,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/internal/wait"
+	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -214,6 +215,28 @@ func TestANodeThatRefusedTheAttemptIsRepairedWhenItAcceptsWrites(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The restart guard discards the node's vote for the test key, but the node can be repaired.
+func TestANodeThatIsRestartedToFreeMemoryIsRepairedBeforeItVotes(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		var isFull atomic.Bool
+		isFull.Store(true)
+		client := c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
+			if i != 0 || !r.Op.Sets() || !isFull.Load() {
+				conn.Send(r)
+			} else if r.Begin() {
+				r.Answer(node.Answer{Vote: node.VoteError, Err: errors.New(oomReply)})
+			}
+		})
+		lock := mustAcquire(t, client, guard)
+		time.Sleep(time.Second)
+
+		isFull.Store(false)
+		c.nodes[0].Restart()
+		time.Sleep(time.Second)
+		assert.Equal(t, 3, c.holding(lock))
+	})
 }
 
 // A new master refuses writes until it has a replica, but a read already shows that the key is gone.
