@@ -110,6 +110,7 @@ func (l *Loop) waitOn(ctx context.Context, route *waitlist.Route) bool {
 			return false
 
 		case reply.Vote == node.VoteYes:
+			l.forgetHolder()
 			return true
 
 		case reply.Vote != node.VoteQueued || !member.Responsive():
@@ -262,6 +263,18 @@ func (l *Loop) holderRecorder() func(poll nodeset.Reply, asked time.Duration) {
 			Class: Held, Name: name, Replies: nodeset.Partial{poll},
 			Unconfirmed: holder.doubts(poll.Found), watched: poll.Position == 1,
 		}, asked)
+	}
+}
+
+// forgetHolder records that the holder that the polls have shown is gone, so that a caller that joins the wait
+// list during the next attempt does not name it.
+func (l *Loop) forgetHolder() {
+	entry := l.place.entry
+	if entry == nil {
+		return
+	}
+	if shared := entry.Obstacle().Failure; shared != nil && shared.watched {
+		entry.NoteBusy()
 	}
 }
 
