@@ -25,7 +25,8 @@ const (
 //     context;
 //   - an extension takes a NodeTimeout, and may wait for two other extensions of the same lock;
 //   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in
-//     flight. It may also wait for one script of its client's other acquisitions of the same name.
+//     flight. It may also wait for one script of its client's other acquisitions of the same name,
+//     including a repeated delete of a key that such an acquisition may have left during a fault.
 //     After a node has lost its scripts, each command may need a NOSCRIPT retry.
 //
 // Each call may first wait up to ConnectTimeout for connections if the network is unreliable, or if
@@ -108,7 +109,7 @@ func (x *index) durations() (wrong Findings) {
 func (x *index) releaseLimits() func(*history.Event) time.Duration {
 	senders := map[history.Holding][]*history.Event{} // each lock's grant and extensions
 	flushed := x.End + 1
-	isAcquiring := x.acquiring()
+	isAcquiring, isCleaning := x.acquiring(), x.cleaning()
 	for i := range x.Events {
 		e := &x.Events[i]
 		switch lock := (history.Holding{Client: e.Client, Token: e.Token}); {
@@ -138,7 +139,7 @@ func (x *index) releaseLimits() func(*history.Event) time.Duration {
 		wait = min(wait, command)
 		// Commands for one key stay in order. A failed call can leave a SET and its rollback in
 		// flight.
-		if isAcquiring(release, history.Span{From: release.Called - 2*command, To: release.Called + wait}) {
+		if isAcquiring(release, history.Span{From: release.Called - 2*command, To: release.Called + wait}) || isCleaning(release) {
 			wait += command
 		}
 		return wait + command
@@ -162,6 +163,27 @@ func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
 	return func(e *history.Event, s history.Span) bool {
 		return calls[key{e.Client, e.Name, false}].Count(s) > 0 ||
 			calls[key{e.Client, e.Name, true}].Count(history.Span{From: e.Called + 1, To: s.To}) > 0
+	}
+}
+
+// cleaning returns a function that reports whether the client of a Released event may have been repeating a
+// delete of the same name. A SET that has timed out during a node's fault may still arrive, so the client
+// repeats its delete for up to two TTLs.
+func (x *index) cleaning() func(release *history.Event) bool {
+	type key struct {
+		client int
+		name   string
+	}
+	faults, cleanups := x.nodeFaults(), overlays[key]{}
+	for i := range x.Calls {
+		if c := &x.Calls[i]; faults.Meet(c.Span) {
+			cleanups.add(key{c.Client, c.Name}, history.Span{From: c.To, To: c.To + x.withDrift(2*c.TTL)})
+		}
+	}
+	cleanups.sort()
+
+	return func(e *history.Event) bool {
+		return cleanups[key{e.Client, e.Name}].Count(history.Span{From: e.Called, To: e.At}) > 0
 	}
 }
 

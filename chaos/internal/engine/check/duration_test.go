@@ -24,6 +24,9 @@ func TestHowLongCallsMayTake(t *testing.T) {
 	extended := func() *story { return keptBy(5).extends(200, history.OK, 190) }
 	contended := func(client int) *story { return keptBy(5).tries(150, client).fails(190, client, history.IsHeld, 1) }
 	after := func(fault string) *story { return keptBy(5).fault(100, fault, 1, 0).heals(100, fault, 1, 0) }
+	paused := func(client int) *story {
+		return keptBy(5).fault(140, plan.Pause, 1, 0).tries(150, client).fails(190, client, history.IsHeld, 1).heals(195, plan.Pause, 1, 0)
+	}
 	retries := func(h *history.Header) { h.RetryFor, h.Quick = ms(400), false }
 	quick := func(h *history.Header) { h.Quick = true }
 	for _, test := range []struct {
@@ -59,6 +62,10 @@ func TestHowLongCallsMayTake(t *testing.T) {
 		{"a release that outlasts that rollback", 1, 0, release(contended(1), 200, 310)},
 		{"a release long after that rollback", 1, 0, release(contended(1), 300, 360)},
 		{"a release during another client's rollback", 1, 0, release(contended(2), 200, 260)},
+		{"a release behind a repeated delete", 0, 0, release(paused(1), 2000, 2100)},
+		{"a release that outlasts that delete", 1, 0, release(paused(1), 2000, 2110)},
+		{"a release two TTLs after that attempt", 1, 0, release(paused(1), 2300, 2400)},
+		{"a release during another client's deletes", 1, 0, release(paused(2), 2000, 2100)},
 		{"a release with a NOSCRIPT retry", 0, 0, release(after(plan.NoScript), 2000, 2100)},
 		{"a release that outlasts a NOSCRIPT retry", 1, 0, release(after(plan.NoScript), 2000, 2110)},
 		{"a release long after another fault", 1, 0, release(after(plan.Kill), 2000, 2100)},

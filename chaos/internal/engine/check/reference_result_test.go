@@ -315,7 +315,9 @@ func (h reference) releaseLimit(release *history.Event) time.Duration {
 	sent = min(sent, release.Called+command)
 	for _, c := range h.calls() {
 		inFlight := c.end > release.Called || !c.granted && c.end+2*command >= release.Called
-		if c.client == release.Client && c.name == release.Name && c.begin <= sent && inFlight {
+		_, metFault := h.nodeFaultsUntil(c.begin, c.end)
+		isCleaning := metFault && c.end <= release.At && release.Called <= c.end+h.withDrift(2*c.ttl)
+		if c.client == release.Client && c.name == release.Name && (c.begin <= sent && inFlight || isCleaning) {
 			return sent + 2*command - release.Called
 		}
 	}
