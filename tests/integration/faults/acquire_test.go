@@ -48,7 +48,7 @@ func (r *run) tryAcquire() {
 		lock, err = r.client.TryAcquire(context.Background(), r.key, leaseTTL)
 	})
 	r.checkLockOrError(lock, err)
-	r.checkError("TryAcquire", err, r.want(hit, err)...)
+	r.checkError("TryAcquire", err, r.want(hit)...)
 	if lock != nil {
 		r.checkValidity(lock, leaseTTL)
 		r.releaseLock(lock)

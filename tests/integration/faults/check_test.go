@@ -195,6 +195,12 @@ func (r *run) checkNoKeysLeft() {
 	time.Sleep(time.Until(r.finishedAt.Add(r.fault.lingers + resolution)))
 	r.awaitDuplicates()
 	limit := max(r.fault.lingers, r.duplicateLifetime) + nodeTimeout + maxBackoff - time.Since(r.finishedAt)
+	if r.fault.Kind == proxy.Refuse && r.retryFor > 0 {
+		// Dials have failed throughout the retries, so their backoff has reached its limit, plus jitter. A
+		// delete that fails at the end of that backoff then waits for its own.
+		limit += maxBackoff * 3 / 2
+	}
+
 	nodesWithKey := r.allNodes()
 	var left []entry
 	r.soon(max(limit, 0), "no key is left", func() bool {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -83,15 +82,11 @@ func (r *run) checkLockOrError(lock *redlock.Lock, err error) {
 	}
 }
 
-// want returns the allowed results of an operation whose commands suffer the effect e, and which has
-// returned err.
-func (r *run) want(e effect, err error) []error {
+// want returns the allowed results of an operation whose commands suffer the effect e.
+func (r *run) want(e effect) []error {
 	switch {
 	case !r.breaksQuorum(e):
 		return []error{nil}
-	case r.fault.Kind == proxy.Refuse && refusals(err) > r.spare():
-		// The call may dial before even a brief fault is removed, and refused connections are not retried.
-		return []error{redlock.ErrNoQuorum}
 	case r.retryBudget() > 0 && (r.variant.first || r.variant.mid): // a retry outlasts the fault
 		return []error{nil}
 	case r.variant.mid && r.fault.reversible():
@@ -99,21 +94,6 @@ func (r *run) want(e effect, err error) []error {
 	default:
 		return []error{redlock.ErrNoQuorum}
 	}
-}
-
-// refusals returns how many nodes in err have refused the connection.
-func refusals(err error) (count int) {
-	var failure *redlock.QuorumError
-	if !errors.As(err, &failure) {
-		return 0
-	}
-
-	for _, n := range failure.Nodes {
-		if errors.Is(n.Err, syscall.ECONNREFUSED) {
-			count++
-		}
-	}
-	return count
 }
 
 // limit returns the time limit for an operation whose commands suffer the effect e.
@@ -133,7 +113,7 @@ func (r *run) retryBudget() time.Duration {
 	switch {
 	case r.retryFor == 0 || !r.fault.isRetried():
 		return 0
-	case r.fault.command == broken || r.fault.endsConnections():
+	case r.fault.command == broken || r.fault.Kind == proxy.Refuse || r.fault.endsConnections():
 		return r.retryFor + nodeTimeout // the last try may wait for a dial, which backs off after repeated failures
 	default:
 		return r.retryFor

@@ -21,7 +21,7 @@ var extend = &operation{
 		before := lock.Remaining()
 		var err error
 		r.withFault(r.limit(hit), "Extend", func() { err = lock.Extend(context.Background(), longer) })
-		r.checkError("Extend", err, r.want(hit, err)...)
+		r.checkError("Extend", err, r.want(hit)...)
 		if err == nil {
 			assert.Greater(r.timing, lock.Remaining(), leaseTTL, "extended")
 			r.checkValidity(lock, longer)

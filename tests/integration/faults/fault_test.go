@@ -60,16 +60,9 @@ func (f *fault) reversible() bool {
 func (f *fault) isConfig() bool { return f.Reply == "NOPERM" || f.Reply == "MOVED" }
 
 // isRetried reports whether Options.RetryFor applies to a call that the fault leaves without a quorum.
-// It does not apply to refused dials, or to error replies that need an operator.
+// It does not apply to error replies that need an operator.
 func (f *fault) isRetried() bool {
-	switch f.Kind {
-	case proxy.ErrorReply:
-		return slices.Contains([]string{"LOADING", "READONLY", "CLUSTERDOWN", "NOSCRIPT"}, f.Reply)
-	case proxy.Refuse:
-		return f.sever
-	default:
-		return true
-	}
+	return f.Kind != proxy.ErrorReply || slices.Contains([]string{"LOADING", "READONLY", "CLUSTERDOWN", "NOSCRIPT"}, f.Reply)
 }
 
 // endsConnections reports whether the fault is an error reply that makes the client reconnect,

@@ -22,7 +22,7 @@ var release = &operation{
 		hit := r.effectOn("EVALSHA")
 		var err error
 		r.withFault(r.limit(hit), "Release", func() { err = lock.Release(context.Background()) })
-		want := r.want(hit, err)
+		want := r.want(hit)
 		if r.retryFor > 0 && r.fault.onlyDelays() { // a late reply can confirm a delete while the call retries
 			want = append(want, nil)
 		}
