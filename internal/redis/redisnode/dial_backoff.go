@@ -48,7 +48,7 @@ type redial struct {
 	pause   time.Duration // the current backoff, without jitter
 
 	took     time.Duration // duration of the last successful dial and handshake
-	fastest  time.Duration // the least value that took has had
+	fastest  time.Duration // duration of the fastest successful dial and handshake
 	progress time.Time     // when a dial last completed a round trip
 	silentAt time.Time     // when the server last proved unresponsive; zero if it has responded since
 }
