@@ -3,6 +3,7 @@ package redlock
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorumlock/redlock/internal/lock/lockkey"
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
@@ -29,6 +30,7 @@ func (c *Client) onDisconnected(i int, served func(key string) bool) {
 	}
 	c.mu.Unlock()
 
+	slices.SortFunc(awaited, func(a, b lockkey.Probe) int { return strings.Compare(a.Key, b.Key) }) // see held
 	for _, probe := range awaited {
 		if served(probe.Key) {
 			c.redialer.Watch(i, probe, retry.Disconnected)
