@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
@@ -206,6 +208,24 @@ func TestTheRecordIsRetriedDuringAnOutageAfterTheContextIsCanceled(t *testing.T)
 		next, _ := c.host(nil, nil)
 		assert.NoError(c, next.Do(c.Context(), c.succeed))
 		assert.Equal(c, []string{"2000-01-01"}, c.runs)
+	})
+}
+
+func TestTheRetriesOfARecordSpareTheHealthyNodes(t *testing.T) {
+	const outage = 10 * time.Second
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(&redlock.Options{RetryFor: lease.DefaultRetryFor}, nil)
+		assert.NoError(c, job.Do(c.Context(), c.after(func() {
+			for _, n := range c.nodes[:2] {
+				n.Answer(errors.New("LOADING Redis is loading the dataset in memory"))
+				time.AfterFunc(outage, func() { n.Answer(nil) })
+			}
+		})))
+
+		writes := slices.DeleteFunc(c.nodes[2].Commands(), func(r redlocktest.Record) bool {
+			return r.Key != "settle#done:2000-01-01" || !r.Op.Sets()
+		})
+		assert.Less(c, float64(len(writes))/outage.Seconds(), 5.0, "writes per second")
 	})
 }
 
