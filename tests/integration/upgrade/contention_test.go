@@ -42,7 +42,7 @@ func releaseOverlay(t *testing.T) map[string]string {
 	tree, copies := os.DirFS(release.directory(t)), t.TempDir()
 
 	overlay := map[string]string{}
-	for _, pattern := range []string{"*.go", "clock/*.go", "node/*.go", "quorum/*.go", "internal/*/*.go", "internal/*/lua/*"} {
+	for _, pattern := range []string{"*.go", "clock/*.go", "node/*.go", "quorum/*.go", "internal/*/*.go", "internal/*/*/*.go", "internal/*/*/lua/*"} {
 		names, err := fs.Glob(tree, pattern)
 		require.NoError(t, err)
 		for _, name := range names {
