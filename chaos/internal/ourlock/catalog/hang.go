@@ -9,13 +9,13 @@ import (
 )
 
 // longHang hangs a node until its clients have abandoned all cleanup there, so that only the next
-// acquisition can discover that it has recovered.
+// acquisition can discover that it has recovered. No caller waits, because a waiter redials the node.
 func longHang(seed uint64, nodes int) plan.Plan {
 	p := base("long-hang", nodes)
 	p.About = "a node hangs for longer than clients retry their cleanup, then recovers"
 	p.Expect = "one holder at a time; the node is used again within about a second"
 	p.TTLs, p.Length = []time.Duration{300 * time.Millisecond}, 10*time.Second
-	p.Traffic.Try, p.Traffic.Hold.Max = 0.9, 60*time.Millisecond
+	p.Traffic.Try, p.Traffic.Hold.Max = 1, 60*time.Millisecond
 	p.Floors.Returns = 1
 	repeat(&p, seed, 1500*time.Millisecond, 3*time.Second, func(d seeded.Dice) plan.Step {
 		return plan.Step{Fault: plan.Pause, Nodes: some(d, p.Nodes, 1)}
