@@ -68,7 +68,7 @@ type run struct {
 	store *cluster.Store
 	fail  context.CancelCauseFunc
 
-	faultsEnd time.Duration // the planned end of the faults on the log's clock; set before the first fault
+	faultsEnd time.Duration // the latest planned end of the faults on the log's clock; set before the workers start
 
 	clients   []atomic.Pointer[client] // indexed by client number - 1; a crash replaces the client
 	replace   chan struct{}            // a semaphore, held while a client is being replaced
@@ -152,15 +152,18 @@ func (r *run) run(ctx context.Context) error {
 	if err := inject.Sleep(ctx, warmUp); err != nil {
 		return err
 	}
+
+	var firstGrant time.Duration // how long the faults wait for one
+	if warmUp > 0 {
+		firstGrant = r.Recovery // before Redis 6.2, a node may vote another second later
+	}
+	r.faultsEnd = r.Log.Now() + firstGrant + r.Plan.Length
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
 	r.closers.Go(func() { r.watchGrants(ctx) })
 
-	if warmUp > 0 { // before Redis 6.2, a node may vote another second later
-		r.until(ctx, r.Recovery, func() bool { return r.lastGrant.Load() > 0 })
-	}
-	r.faultsEnd = r.Log.Now() + r.Plan.Length
+	r.until(ctx, firstGrant, func() bool { return r.lastGrant.Load() > 0 })
 	schedule := inject.Schedule{
 		Plan: r.Plan, Log: r.Log, IfHeld: r.holder, Await: r.awaitHold,
 		Begin: func(s *plan.Step, target int) (func(), error) { return r.begin(ctx, s, target) },
