@@ -30,7 +30,8 @@ func (c *Client) onDisconnected(i int, served func(key string) bool) {
 	}
 	c.mu.Unlock()
 
-	slices.SortFunc(awaited, func(a, b lockkey.Probe) int { return strings.Compare(a.Key, b.Key) }) // see held
+	// A fixed order keeps seeded simulations reproducible; see Client.held.
+	slices.SortFunc(awaited, func(a, b lockkey.Probe) int { return strings.Compare(a.Key, b.Key) })
 	for _, probe := range awaited {
 		if served(probe.Key) {
 			c.redialer.Watch(i, probe, retry.Disconnected)

@@ -41,7 +41,7 @@ func requirePromptHandoff(t *testing.T, lock *redlock.Lock, standby <-chan acqui
 
 	got := <-standby
 	require.NoError(t, got.err)
-	assert.Less(t, got.at.Sub(released), defaultGrace/2) // a standby that has yet to subscribe again polls
+	assert.Less(t, got.at.Sub(released), defaultGrace/2) // until it resubscribes, the standby must poll
 }
 
 func TestTheGraceCountsFromTheFirstReplyWithoutAnError(t *testing.T) {

@@ -266,8 +266,8 @@ func (l *Loop) holderRecorder() func(poll nodeset.Reply, asked time.Duration) {
 	}
 }
 
-// forgetHolder records that the holder that the polls have shown is gone, so that a caller that joins the wait
-// list during the next attempt does not name it.
+// forgetHolder removes the holder that earlier polls have recorded in the wait list. Otherwise a caller that
+// joins the list during the next attempt could name a former holder in its error.
 func (l *Loop) forgetHolder() {
 	entry := l.place.entry
 	if entry == nil {

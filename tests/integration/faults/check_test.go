@@ -196,8 +196,8 @@ func (r *run) checkNoKeysLeft() {
 	r.awaitDuplicates()
 	limit := max(r.fault.lingers, r.duplicateLifetime) + nodeTimeout + maxBackoff - time.Since(r.finishedAt)
 	if r.fault.Kind == proxy.Refuse && r.retryFor > 0 {
-		// Dials have failed throughout the retries, so their backoff has reached its limit, plus jitter. A
-		// delete that fails at the end of that backoff then waits for its own.
+		// Dials have failed throughout the retries, so the dial backoff is at its maximum, plus jitter. A
+		// delete that fails just before the next dial must then wait for the cleanup's backoff too.
 		limit += maxBackoff * 3 / 2
 	}
 

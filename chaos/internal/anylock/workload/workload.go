@@ -153,17 +153,19 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 
-	var firstGrant time.Duration // how long the faults wait for one
+	// After a warm-up, the faults wait for the first grant. Before Redis 6.2, a node may start to vote a
+	// second late.
+	var grantTimeout time.Duration
 	if warmUp > 0 {
-		firstGrant = r.Recovery // before Redis 6.2, a node may vote another second later
+		grantTimeout = r.Recovery
 	}
-	r.faultsEnd = r.Log.Now() + firstGrant + r.Plan.Length
+	r.faultsEnd = r.Log.Now() + grantTimeout + r.Plan.Length
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
 	r.closers.Go(func() { r.watchGrants(ctx) })
 
-	r.until(ctx, firstGrant, func() bool { return r.lastGrant.Load() > 0 })
+	r.until(ctx, grantTimeout, func() bool { return r.lastGrant.Load() > 0 })
 	schedule := inject.Schedule{
 		Plan: r.Plan, Log: r.Log, IfHeld: r.holder, Await: r.awaitHold,
 		Begin: func(s *plan.Step, target int) (func(), error) { return r.begin(ctx, s, target) },

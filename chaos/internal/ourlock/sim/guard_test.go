@@ -31,7 +31,8 @@ func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 		{catalog.RestartsName, []int{1, 3, 5}, *unguarded},
 		{"losses", []int{3, 5}, *unguarded},
 		{"tickets-sets-losses", []int{3}, *unguarded},
-		{"both-guards", []int{3, 5}, 5 * *unguarded}, // about a third overlap, which 20 seeds cannot tell from a quarter
+		// About a third of these schedules overlap. That is close to the required quarter, so the sample is larger.
+		{"both-guards", []int{3, 5}, 5 * *unguarded},
 		{"guarded-jump", []int{3, 5}, 1},
 		{"guarded-strobe", []int{3, 5}, 1},
 		{"guarded-forget", []int{3, 5}, 1},
