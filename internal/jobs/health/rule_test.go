@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"time"
+	_ "time/tzdata" // Windows has no time zone database
 
 	"github.com/stretchr/testify/require"
 
