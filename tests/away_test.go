@@ -90,6 +90,21 @@ func TestLoadingIsAnOutageEvenIfNoDialFails(t *testing.T) {
 	}
 }
 
+func TestARenewalThatWaitsToRetryDoesNotDelayAConfirmation(t *testing.T) {
+	for loading := 2 * time.Second; loading < 3*time.Second; loading += 100 * ms {
+		withNetwork(t, 1, 2*ms, func(t *testing.T, n *network) {
+			lock := mustAcquire(t, n.client(t, nil), jobTTL)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			time.Sleep(jobTTL/3 - 100*ms) // the renewal and its retries find the node loading
+
+			n.rejectUntil(time.Now().Add(loading), 0, loadingReply, packet.isLockCommand)
+			restartEmpty(0, n.servers...)
+			time.Sleep(loading + 60*ms) // the holder reads the key every 40 ms
+			assert.ErrorIs(t, lock.Err(), redlock.ErrLost, "after %v of loading", loading)
+		})
+	}
+}
+
 func TestAWaiterHoldsBackAfterARestartThatAProxyHides(t *testing.T) {
 	for _, count := range []int{1, 3} {
 		for _, down := range []time.Duration{20 * ms, 1500 * ms, 2900 * ms} {
