@@ -124,7 +124,8 @@ func (m *lockModel) plant(name string, nodes []int, r modelRand) {
 
 // checkSkip checks that an ErrHeld is justified. During the call, the owner that it names must have
 // had a lock, an attempt that the loss guard delayed, a marker, an attempt that seemed to extend its
-// key, or a value on a quorum. A client cannot distinguish the last two cases from a live holder.
+// key, an extension that reached a node late, or a value on a quorum. A client cannot distinguish the
+// last three cases from a live holder.
 func (m *lockModel) checkSkip(call *modelCall, err error) {
 	var q *redlock.QuorumError
 	if !errors.As(err, &q) || !errors.Is(err, redlock.ErrHeld) || !call.skipHeld && (!call.try || q.Unconfirmed) {
@@ -149,6 +150,9 @@ func (m *lockModel) checkSkip(call *modelCall, err error) {
 		if named && (live || delayed || stalled || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
 			return
 		}
+		if named && h != nil && m.wasExtendedLate(h, call) {
+			return
+		}
 	}
 	m.log.failf("true skip", "%s: %v returned %+v, but the nodes stored only %v", call.caller, call, err, copies)
 }
@@ -161,6 +165,19 @@ func (m *lockModel) seemedExtendedLocked(token string, call *modelCall, q *redlo
 	raisedAt := m.raisedAt[token]
 	waited := m.log.now()-raisedAt >= modelNodeTimeout || modelRanOutOfTime(q)
 	return call.skipHeld && raisedAt > call.began && waited
+}
+
+// wasExtendedLate reports whether a node has executed an extension of h during call, although the extension
+// was sent before h ended. SkipHeld takes a growing TTL as proof of a holder, and no reply shows that the
+// network has delayed the command.
+func (m *lockModel) wasExtendedLate(h *modelHold, call *modelCall) bool {
+	isLateExtension := func(r redlocktest.Record) bool {
+		hasExtended := r.Op == node.OpExtend && r.Value == h.value && r.Answer.Vote == node.VoteYes
+		return hasExtended && r.Arrived.Sub(m.log.start) <= h.endedAt && r.Done.Sub(m.log.start) > call.began
+	}
+	return call.skipHeld && slices.ContainsFunc(m.nodes, func(n *redlocktest.Node) bool {
+		return slices.ContainsFunc(n.Commands(), isLateExtension)
+	})
 }
 
 // checkLossReported checks err, the result of an operation on h that began at start. It must
