@@ -246,7 +246,9 @@ func (c *modelCaller) extend(h *modelHold, ttl, timeout time.Duration) {
 func (c *modelCaller) release(ctx context.Context, h *modelHold) {
 	before := c.model.snapshot(h)
 	c.model.releasing(h)
+	c.model.setReleaseEnd(h, time.Hour)
 	err := h.lock.Release(ctx)
+	c.model.setReleaseEnd(h, c.model.log.now())
 	c.log.printf("%v: Release returned %v", h, err)
 	c.model.checkRelease(h, before, err)
 	if err != nil {

@@ -124,7 +124,7 @@ func (m *lockModel) plant(name string, nodes []int, r modelRand) {
 
 // checkSkip checks that an ErrHeld is justified. During the call, the owner that it names must have
 // had a lock, an attempt that the loss guard delayed, a marker, an attempt that seemed to extend its
-// key, an extension that reached a node late, or a value on a quorum. A client cannot distinguish the
+// key, a delayed extension during its Release, or a value on a quorum. A client cannot distinguish the
 // last three cases from a live holder.
 func (m *lockModel) checkSkip(call *modelCall, err error) {
 	var q *redlock.QuorumError
@@ -150,7 +150,7 @@ func (m *lockModel) checkSkip(call *modelCall, err error) {
 		if named && (live || delayed || stalled || count >= m.scenario.quorum() || strings.HasSuffix(value, node.MarkSuffix)) {
 			return
 		}
-		if named && h != nil && m.wasExtendedLate(h, call) {
+		if named && h != nil && m.wasExtendedInReleaseLocked(h, call) {
 			return
 		}
 	}
@@ -167,16 +167,20 @@ func (m *lockModel) seemedExtendedLocked(token string, call *modelCall, q *redlo
 	return call.skipHeld && raisedAt > call.began && waited
 }
 
-// wasExtendedLate reports whether a node has executed an extension of h during call, although the extension
-// was sent before h ended. SkipHeld takes a growing TTL as proof of a holder, and no reply shows that the
-// network has delayed the command.
-func (m *lockModel) wasExtendedLate(h *modelHold, call *modelCall) bool {
-	isLateExtension := func(r redlocktest.Record) bool {
+// wasExtendedInReleaseLocked reports whether call began before the Release of h returned, and a delayed
+// extension of h reached a node during call. SkipHeld takes the growing TTL as proof of a holder. That result
+// is correct, because the release had not finished.
+func (m *lockModel) wasExtendedInReleaseLocked(h *modelHold, call *modelCall) bool {
+	if !call.skipHeld || h.releaseEnd <= call.began {
+		return false
+	}
+
+	isDelayedExtension := func(r redlocktest.Record) bool {
 		hasExtended := r.Op == node.OpExtend && r.Value == h.value && r.Answer.Vote == node.VoteYes
 		return hasExtended && r.Arrived.Sub(m.log.start) <= h.endedAt && r.Done.Sub(m.log.start) > call.began
 	}
-	return call.skipHeld && slices.ContainsFunc(m.nodes, func(n *redlocktest.Node) bool {
-		return slices.ContainsFunc(n.Commands(), isLateExtension)
+	return slices.ContainsFunc(m.nodes, func(n *redlocktest.Node) bool {
+		return slices.ContainsFunc(n.Commands(), isDelayedExtension)
 	})
 }
 
