@@ -260,6 +260,9 @@ func (e *Entry) Expired() { e.excuses = always }
 // Touched reports whether a SET may have reached the node.
 func (e *Entry) Touched() bool { return e.key != untouched }
 
+// Holds reports whether the node holds our value, according to its latest reply.
+func (e *Entry) Holds() bool { return e.key.isHeld() }
+
 // MayBeSet reports whether the node holds our value, or an open SET may have created it.
 func (e *Entry) MayBeSet() bool { return e.key.isHeld() || e.open > 0 }
 

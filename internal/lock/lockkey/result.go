@@ -72,10 +72,19 @@ func awaitVerdict(ctx, stop context.Context, r *round) Finding {
 	case f.Err != nil:
 	case lost:
 		f.Verdict = Lost
+		r.discountUnprovenLocked()
 	case won:
 		f.Verdict = Held
 	}
 	return f
+}
+
+// discountUnprovenLocked shows the repaired nodes as lacking the key, which is how the verdict has counted
+// them. Otherwise the error for a lost lock could list a quorum that has the key.
+func (r *round) discountUnprovenLocked() {
+	for i := range (r.tracker.state.Unproven() & r.state.Yes()).Indexes {
+		r.requests[i].ballot.Vote = node.VoteAbsent
+	}
 }
 
 // replies returns the answers that were counted.

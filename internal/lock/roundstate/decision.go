@@ -16,6 +16,7 @@ const (
 	Release             // did a quorum hold the key until this delete?
 	Collect             // what does each node say?
 	Discard             // like Collect, but only for the nodes that may have the key
+	Repair              // like Collect, for nodes that get a held key again; see proof.go
 )
 
 func (r *Round) count(a Answer) {
@@ -30,6 +31,9 @@ func (r *Round) count(a Answer) {
 	}
 	if r.token.slots[a.Node].Deleted() {
 		r.deleted |= bit
+	}
+	if r.Goal == Check {
+		r.prove()
 	}
 }
 
@@ -59,10 +63,12 @@ func (r *Round) isSettled() bool {
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
 		won, lost := r.Outcome()
-		mayLose := (r.no | r.awaited).Len() > len(r.token.slots)-r.Need
-		return won && !lacksEssential || lost || !mayWin && !mayLose
-	case Release:
-		return r.deleted.Len() >= r.Need // any other answer leaves open whether the lock was lost
+		if mayLose := (r.no | r.token.unproven | r.awaited).Len() > len(r.token.slots)-r.Need; mayLose {
+			return lost
+		}
+		return won && !lacksEssential || !mayWin
+	case Release: // any other answer leaves open whether the lock was lost
+		return (r.deleted &^ r.token.unproven).Len() >= r.Need
 	default:
 		return false
 	}
@@ -91,16 +97,17 @@ func (r *Round) decide(out []Action) []Action {
 	return append(out, r.action(Decide, 0))
 }
 
-// support returns how many nodes count toward the quorum, and how many may have held the key.
+// support returns how many nodes count toward the quorum, and how many may have kept the key throughout.
 func (r *Round) support() (confirmed, possible int) {
 	if r.Goal == Release {
 		return r.token.census()
 	}
-	return r.yes.Len(), len(r.token.slots) - r.no.Len()
+	return r.yes.Len(), len(r.token.slots) - (r.no | r.token.unproven).Len()
 }
 
 // Outcome reports whether the round is won, and whether so many nodes lacked the key that no quorum
-// can have held it. A release can be both won and lost: the key is gone, but it was gone too early.
+// can have held it. A round can be both won and lost. After a release, the key is then gone, but it was gone
+// too early. After a check, a quorum has the key, but only because of a repair.
 func (r *Round) Outcome() (won, lost bool) {
 	confirmed, possible := r.support()
 	return confirmed >= r.Need, possible < r.Need

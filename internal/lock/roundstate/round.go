@@ -45,6 +45,7 @@ type Round struct {
 	Driver Driver
 
 	token *Token // set by Start
+	proof proof  // set by Start
 
 	// pending are the nodes whose requests have not ended. It begins as Nodes, and keeps shrinking
 	// after the decision. Invariant: the round is decided by the time pending is empty.
@@ -89,6 +90,7 @@ type Receipt struct {
 // Start submits the round's requests to t.
 func (r *Round) Start(out []Action, t *Token) []Action {
 	r.token, r.pending, r.awaited = t, r.Nodes, r.Nodes&^r.Ignored
+	r.proof = t.beginProof()
 	for i := range (r.Nodes &^ r.Deferred).Indexes {
 		out = t.submit(out, r, i, false)
 	}
