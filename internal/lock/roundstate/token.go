@@ -30,6 +30,8 @@ type slot struct {
 	next    *Round // the round whose request waits until the current request ends, or nil
 }
 
+func (s *slot) isSetting() bool { return s.current != nil && s.current.Op.Sets() }
+
 // NewToken returns a token that no node has received.
 func NewToken(nodes int) Token { return Token{slots: make([]slot, nodes)} }
 
@@ -71,6 +73,16 @@ func (t *Token) MayBeSet() bool {
 
 // MayBeSetOn is like MayBeSet, for node i.
 func (t *Token) MayBeSetOn(i int) bool { return t.slots[i].MayBeSet() }
+
+// MayHold returns the nodes that have the key or may be about to get it.
+func (t *Token) MayHold() (nodes nodeset.Mask) {
+	for i := range t.slots {
+		if s := &t.slots[i]; s.MayHold(s.isSetting()) {
+			nodes |= nodeset.Bit(i)
+		}
+	}
+	return nodes
+}
 
 // NeedsKey reports whether node i has a request that expects to find the key, such as an extension.
 func (t *Token) NeedsKey(i int) bool {
@@ -219,7 +231,7 @@ func (t *Token) census() (confirmed, possible int) {
 		if s.Deleted() || clean && t.wasHeld {
 			confirmed++
 		}
-		if !s.Missed() && !t.unproven.Has(i) && s.MayHold(s.current != nil && s.current.Op.Sets()) {
+		if !s.Missed() && !t.unproven.Has(i) && s.MayHold(s.isSetting()) {
 			possible++
 		}
 	}
