@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/redis/cluster"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 // These tests follow the rules Confirm and Grace in docs/algorithm.md.
@@ -24,7 +25,7 @@ func (s *server) stores(lock *redlock.Lock) bool {
 func TestAnEndedConnectionConfirmsOnlyTheLocksOfItsShard(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterConfig{})
-	client := openClient(t, redlock.Options{}, c.url())
+	client := openClient(t, redlock.Options{}, c.url()+"&protocol=2") // otherwise the masters would report the deletes
 	other := client.hold(c.nameIn(1, "job"))
 	affected := client.hold(c.nameIn(0, "job"))
 
@@ -37,6 +38,44 @@ func TestAnEndedConnectionConfirmsOnlyTheLocksOfItsShard(t *testing.T) {
 	client.cycle(c.nameIn(1, "next"))
 	assert.NoError(t, other.Err())
 	assert.ErrorIs(t, affected.Err(), redlock.ErrLost)
+}
+
+func TestAMasterOfAClusterReportsEachLoss(t *testing.T) {
+	t.Parallel()
+	checkReportedLosses(t, startCluster(t, clusterConfig{}))
+}
+
+func checkReportedLosses(t *testing.T, c *testCluster) {
+	client := openClient(t, redlock.Options{}, c.url())
+	other := client.hold(c.nameIn(1, "other"))
+	for name, lose := range fixture.ReportedLosses {
+		lock := client.hold(c.nameIn(0, name))
+		waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Tracks(1) })
+
+		began := time.Now()
+		lose(c.masters[0].Server, lock.Name())
+		waitUntil(t, "the holder notices the "+name, func() bool { return lock.Err() != nil })
+		t.Logf("%s: %v", name, time.Since(began))
+		assert.ErrorIs(t, lock.Err(), redlock.ErrLost, name)
+		c.masters[0].Do("FLUSHALL") // a server keeps tracking the absent key of a lost lock
+	}
+	assert.NoError(t, other.Release(t.Context()))
+}
+
+func TestTheTrackingFollowsAMigratedKey(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterConfig{})
+	lock := openClient(t, redlock.Options{}, c.url()).hold(c.nameIn(0, "job"))
+	waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Tracks(1) })
+
+	migration := c.beginMigration(lock.Name(), c.masters[0], c.masters[1])
+	migration.move(lock.Name())
+	migration.finish()
+	waitUntil(t, "the new master tracks the key", func() bool { return c.masters[1].Tracks(1) })
+	require.NoError(t, lock.Err())
+
+	c.masters[1].Do("DEL", lock.Name())
+	waitUntil(t, "the holder notices the delete", func() bool { return lock.Err() != nil })
 }
 
 func TestALockOnThreeClustersSurvivesARollingRestartOfItsMasters(t *testing.T) {

@@ -97,6 +97,7 @@ func contendAfterLoss(t *testing.T, n int, start lossyNode, ttl time.Duration) b
 	ctx, cancel := context.WithTimeout(t.Context(), 2*bound)
 	defer cancel()
 	shared, lose := start(t)
+	shared.Protocol = 2 // with tracking, the holder would end its locks before the rivals try
 	others := startServers(t, n-1, process.Config{})
 	holderSide, rivalSide := others[:n/2], others[n/2:]
 	connect := func(unreachable []master, opts redlock.Options) *redlock.Client {

@@ -41,7 +41,12 @@ func TestSoakEvictedKeysAreALoss(t *testing.T) {
 func testEviction(t *testing.T, l layer) {
 	for _, how := range []string{"Extend", "Release", "keep-alive"} {
 		masters := l.start(t, 3)
-		client := connected(t, masters, patient())
+		nodes := options(masters)
+		for _, n := range nodes {
+			n.Protocol = 2 // with tracking, the holder would notice each eviction by itself
+		}
+		client := newClient(t, nodes, patient())
+		warm(t, client, "", masters...)
 		lock := acquire(t, client, "job", time.Minute)
 		ctx, cancel := lock.Context(context.Background())
 		defer cancel()

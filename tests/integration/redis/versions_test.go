@@ -16,14 +16,19 @@ import (
 // downloads some and prints the list.
 const serversEnv = "REDLOCK_SERVERS"
 
-// Old and new versions of Redis and Valkey must all pass the conformance rules.
-func TestRedisNodeConformsOnServersOfOtherVersions(t *testing.T) {
-	t.Parallel()
+// otherServers returns the binaries that serversEnv names, or skips the test.
+func otherServers(t *testing.T) []string {
 	programs := strings.FieldsFunc(os.Getenv(serversEnv), func(r rune) bool { return r == ',' })
 	if len(programs) == 0 {
 		t.Skipf("%s names no servers (%s=$(.ci/servers FOLDER) does)", serversEnv, serversEnv)
 	}
-	for _, program := range programs {
+	return programs
+}
+
+// Old and new versions of Redis and Valkey must all pass the conformance rules.
+func TestRedisNodeConformsOnServersOfOtherVersions(t *testing.T) {
+	t.Parallel()
+	for _, program := range otherServers(t) {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
 			for _, version := range []int{2, 3} {
