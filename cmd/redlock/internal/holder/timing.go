@@ -13,8 +13,8 @@ func watchFor(ttls []time.Duration) time.Duration {
 }
 
 // delayFor returns how long to block a lock whose longest remaining TTL is given. A keep-alive
-// extends the lock while at least two thirds of the TTL remain, so a live holder notices the
-// loss within half of the remaining time. It then needs time to stop.
+// extends the lock while at least two thirds of the TTL remain, so even without tracking, a
+// live holder notices the loss within half of the remaining time. It then needs time to stop.
 func delayFor(longest time.Duration) time.Duration {
 	const least, stopTime = 15 * time.Second, 6 * time.Second
 	if longest == forever {
