@@ -247,6 +247,7 @@ func TestAMissingRightIsNamed(t *testing.T) {
 		{"locks", "fail rights", 78, "+set +get +del +pttl +pexpire +eval +evalsha +script|load"},
 		{"locks", "note queues", 0, "+zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub"},
 		{"locks", "note fencing", 0, "+hget +hset"},
+		{"locks", "warn tracking", 0, "+client|tracking"},
 		{"doctor", "unknown unread", 78, "+info +time +config|get +hlen +acl|dryrun +pttl"},
 	} {
 		for right := range strings.FieldsSeq(c.rights) {
@@ -273,15 +274,21 @@ func TestAServerWithoutPersistenceIsReportedWhateverItsUptime(t *testing.T) {
 	f.yields(t, 0, "note persistence loses")
 }
 
-func TestAClusterMemberIsRejectedAsANode(t *testing.T) {
-	t.Parallel()
+// clusterMember returns the configuration of a Cluster's server, and the port of its bus.
+func clusterMember(t *testing.T) (config process.Config, bus string) {
+	t.Helper()
 	process.Need(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	_, bus, _ := net.SplitHostPort(l.Addr().String())
+	_, bus, _ = net.SplitHostPort(l.Addr().String())
 	require.NoError(t, l.Close())
-	f := start(t, process.Config{AppendOnly: true, Args: []string{"--cluster-enabled", "yes", "--cluster-port", bus}})
-	f.yields(t, 78, "fail mode cluster")
+	return process.Config{AppendOnly: true, Args: []string{"--cluster-enabled", "yes", "--cluster-port", bus}}, bus
+}
+
+func TestAClusterMemberIsRejectedAsANode(t *testing.T) {
+	t.Parallel()
+	member, _ := clusterMember(t)
+	start(t, member).yields(t, 78, "fail mode cluster")
 }
 
 // proxy replaces the address of node i with a round-robin proxy for the given servers.

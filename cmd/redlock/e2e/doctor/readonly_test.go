@@ -56,7 +56,7 @@ func TestReadOnlyWorksWithAUserThatCanOnlyRead(t *testing.T) {
 func TestReadOnlyListsTheChecksThatItSkips(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	skipped := strings.Fields("shared refused rights queues fencing commands latency")
+	skipped := strings.Fields("shared refused rights queues fencing commands tracking latency")
 	_, text, _ := f.run("-read-only")
 	assert.Contains(t, text, "checks skipped by -read-only: "+strings.Join(skipped, ", ")+"\n")
 

@@ -79,6 +79,7 @@ var checks = []check{
 	{id: "fencing", writes: true, see: "An ACL", needs: []string{"rights"}, wants: []string{"counters"}, each: mayFence, fix: grantMissing},
 	{id: "commands", writes: true, see: "An ACL", needs: []string{"rights"}, each: disabledCommands,
 		fix: "Enable the commands in the server's configuration or the provider's console, or use another server."},
+	{id: "tracking", writes: true, see: "An ACL", needs: []string{"tracking"}, all: untracked},
 	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Require a password, and create a dedicated user for locks."},
 	{id: "power", see: "An ACL", needs: []string{"power"}, each: power, fix: "Create a dedicated user with only the permissions that locks need."},
 	{id: "latency", writes: true, see: "Errors and alerts", needs: []string{"writes"}, all: latency},

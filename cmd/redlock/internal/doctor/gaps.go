@@ -35,6 +35,7 @@ var factLabels = map[string]string{
 	"probes":       "the probe keys",
 	"replay":       "the ACL of the user default",
 	"runs":         "the run_id of each connection",
+	"tracking":     "whether it tracks keys",
 	"uptime":       "the uptime",
 	"writes":       "write latency",
 }

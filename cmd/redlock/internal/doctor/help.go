@@ -78,6 +78,10 @@ FINDINGS:
    queues       the lock user lacks a permission for queueing
    fencing      the lock user lacks a permission for fencing
    commands     the server has disabled a required command
+   tracking     the ACL, the server or a proxy prevents CLIENT TRACKING, so a
+                holder notices a lost key only at its next extension. With
+                ?protocol=2 this is only a note. It fails if HELLO 3 closes
+                the connection
    power        the lock user can run FLUSHALL or CONFIG SET
    open         a node requires no password
    latency      writes are slow compared with the node timeout; by default,

@@ -35,7 +35,7 @@ type check struct {
 	see            string
 	needs          []string // facts without which the check cannot run
 	wants          []string // facts without which the check runs in part
-	writes         bool     // the check needs a command that changes the server
+	writes         bool     // the check needs a write, or another permission that a read-only user lacks
 	sentinels      bool     // the check also applies to a Sentinel, whose other findings would bury the cause
 	fix            string
 	repairs        bool              // the fix is to run "redlock repair"
