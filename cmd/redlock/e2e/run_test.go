@@ -91,6 +91,7 @@ func TestArgumentsAndOpenFilesArePassedToTheJob(t *testing.T) {
 // The lock's keys are lost, and the job exits before an extension can detect that.
 func TestALossDetectedAtReleaseIsReported(t *testing.T) {
 	masters := start(t)
+	masters.do(t, "ACL SETUSER default -client|tracking") // or the holder could repair each node before the next DEL
 	c := masters.command(t, "run", "lock", "sh", "-c", "echo runs; read line")
 	in, line, err := os.Pipe()
 	require.NoError(t, err)
