@@ -31,10 +31,11 @@ func startMasters(n int) (*masters, error) {
 	return m, nil
 }
 
-// urls returns the URLs of the masters.
+// urls returns the URLs of the masters. protocol=2 turns tracking off, so that a holder learns of a lost
+// key too late, as after a hidden failover. Only the database can then stop its writes.
 func (m *masters) urls() (urls []string) {
 	for _, l := range m.listeners {
-		urls = append(urls, "redis://"+l.Addr().String())
+		urls = append(urls, "redis://"+l.Addr().String()+"?protocol=2")
 	}
 	return urls
 }

@@ -157,7 +157,7 @@ func (s *scenario) pause(ctx context.Context) error {
 // twoHolders makes a majority of the masters lose a held lock, so that two servers work
 // concurrently.
 func (s *scenario) twoHolders(ctx context.Context) error {
-	s.heading("Fault 3: Redis loses the lock, so two servers hold it. Only the newer holder may finish the day.")
+	s.heading("Fault 3: Redis silently loses the lock, so two servers hold it. Only the newer holder may finish the day.")
 	var holders []*server
 	for _, name := range []string{"server-1", "server-2"} {
 		t := s.task(name, days[2])
