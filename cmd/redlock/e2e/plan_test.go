@@ -2,6 +2,8 @@ package e2e_test
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -51,7 +53,18 @@ func TestPlanPredictsTheCommandsThatRunExecutes(t *testing.T) {
 	monitor, err := servers[0].Monitor()
 	require.NoError(t, err)
 	defer monitor.Close()
-	require.Zero(t, servers.command(t, strings.Fields("run"+flags+" lock true")...).run())
+
+	// Like the planned job of 1 s, this job lasts until its lock is watched.
+	finish := filepath.Join(t.TempDir(), "finish")
+	args := append(strings.Fields("run"+flags+" lock sh -c"), `until [ -e "$0" ]; do sleep 0.01; done`, finish)
+	job := servers.command(t, args...).start()
+	eventually(t, "the read that starts the watch", func() bool {
+		commands, _ := monitor.Commands() // an error is reported below
+		return slices.ContainsFunc(commands, func(c process.Command) bool { return c.Args[0] == "get" })
+	})
+	require.NoError(t, os.WriteFile(finish, nil, 0o600))
+	require.Zero(t, job.end())
+
 	commands, err := monitor.Commands()
 	require.NoError(t, err)
 	// A stall of the machine can add a PING.

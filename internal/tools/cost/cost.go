@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/internal/lock/waitlist"
 	"github.com/quorumlock/redlock/quorum"
 )
@@ -46,7 +47,7 @@ func (w Workload) operations() operations {
 		handshake: plain("HELLO").Plus(plain("SCRIPT LOAD").Times(5)),
 		acquire:   plain("SET"),
 		refused:   plain("SET"),
-		extend:    script("GET", "PTTL", "PEXPIRE"),
+		extend:    script("GET", "PTTL", "PEXPIRE", "PTTL"),
 		swap:      script("GET", "PTTL", "SET"),
 	}
 	if w.Fencing {
@@ -67,6 +68,8 @@ func (w Workload) operations() operations {
 // The cost on one node of the other operations.
 var (
 	ping      = plain("PING")
+	read      = plain("GET")
+	tracking  = plain("CLIENT TRACKING")
 	release   = script("GET", "ZRANGE", "DEL")
 	rollback  = script("GET")
 	subscribe = plain("HELLO", "SUBSCRIBE")
@@ -88,12 +91,18 @@ type Breakdown struct {
 	Extend    Count
 	Release   Count // includes rollbacks
 	Wait      Count // polls, checks of the holder and queue grants
+	Read      Count // the GETs that start a watch
+	Tracking  Count // CLIENT TRACKING
 }
 
 // Total returns the sum of all items.
-func (b Breakdown) Total() Count { return b.Locking().Plus(b.Handshake, b.Ping) }
+func (b Breakdown) Total() Count { return b.Locking().Plus(b.Watch(), b.Handshake, b.Ping) }
 
-// Locking returns the total without handshakes and PINGs, which a busy client does not need.
+// Watch returns the commands that make the nodes report a change to a held key.
+func (b Breakdown) Watch() Count { return b.Read.Plus(b.Tracking) }
+
+// Locking returns the algorithm's own commands. It omits the watch, and the handshakes and PINGs,
+// which a busy client does not need.
 func (b Breakdown) Locking() Count { return b.Acquire.Plus(b.Extend, b.Release, b.Wait) }
 
 // A Prediction is the cost of a whole workload.
@@ -111,7 +120,7 @@ func (w Workload) Predict(nodes int) Prediction {
 func (w Workload) holders(nodes int) Breakdown {
 	ops, clients, perClient := w.operations(), 1, w
 	if w.ShortLived {
-		clients, perClient.Jobs = w.Jobs, 1
+		clients, perClient.Jobs, perClient.Endless = w.Jobs, 1, false
 	}
 	return Breakdown{
 		Handshake: ops.handshake.Times(nodes * clients),
@@ -119,6 +128,8 @@ func (w Workload) holders(nodes int) Breakdown {
 		Acquire:   ops.acquire.Times(nodes * w.Jobs),
 		Extend:    ops.extend.Times(nodes * w.Jobs * w.Extensions()),
 		Release:   release.Times(nodes * w.Jobs),
+		Read:      read.Times(nodes * w.reads()),
+		Tracking:  tracking.Times(nodes * clients * perClient.switches()),
 	}
 }
 
@@ -154,6 +165,9 @@ func (w Workload) isIdle(now time.Duration, from, to int) bool {
 		last := job.End
 		if last >= now {
 			last = job.Start + (now - job.Start - 1).Truncate(w.Every())
+		}
+		if readAt := job.Start + lease.FirstRepair; w.IsWatched() && readAt < now {
+			last = max(last, readAt)
 		}
 		if now-last < idleAfter {
 			return false

@@ -27,6 +27,11 @@ type Workload struct {
 	// each host has one client, and the first host holds every lock.
 	ShortLived bool
 
+	// Endless makes the jobs a part of an endless series, with earlier and later jobs that overlap
+	// them. It affects only the number of CLIENT TRACKING commands.
+	Endless bool
+
+	Untracked    bool // the connections use RESP2, so holders do not watch their keys
 	Fencing      bool
 	RestartGuard bool
 	LossGuard    time.Duration // does not change the prediction
@@ -46,16 +51,26 @@ type Job struct {
 // ends.
 const tieBreak = 25 * time.Millisecond
 
+// stagger shortens the interval, so that the requests of overlapping jobs have a definite order, which
+// decides the number of CLIENT TRACKING commands. It is odd, so that its multiples cause no new ties.
+const stagger = 7 * time.Microsecond
+
 // Job returns the schedule of job i, counting from 0.
 func (w Workload) Job(i int) Job {
-	interval := w.Interval
-	if interval >= idleAfter { // a tie with another job's extension would decide whether a PING is sent
+	interval := w.Interval - min(stagger, w.Interval/10)
+	if w.Interval >= idleAfter { // a tie with another job's extension would decide whether a PING is sent
 		interval -= 2 * tieBreak
 	}
+
+	hold := w.Duration - min(tieBreak, w.Duration/10, w.Every()/4)
+	if hold <= lease.FirstRepair && w.Duration > lease.FirstRepair { // the tie break must not remove the watch
+		hold = w.Duration
+	}
+
 	start := time.Duration(i) * interval
 	return Job{
 		Start:     start,
-		End:       start + w.Duration - min(tieBreak, w.Duration/10, w.Every()/4),
+		End:       start + hold,
 		Contended: w.contendersAmong(i+1) > w.contendersAmong(i),
 		Arrival:   start + min(100*time.Millisecond, w.Duration/4),
 	}
