@@ -38,15 +38,15 @@ func TestSimulatedWorkloadMatchesItsPredictions(t *testing.T) {
 	assert.FileExists(t, filepath.Join(folder, "benchmarks", "client-workload-total.png"))
 }
 
-// A job of 1 s needs no extension, so ten jobs per second send 20 commands per second to each node.
-// Each node executes 50 per second, and 30 days have 2,592,000 seconds.
+// A job of 1 s needs no extension, so it sends each node two commands, and three for its watch. At ten
+// jobs per second, each node receives 50 commands per second and executes 80, and 30 days have 2,592,000 seconds.
 func TestTheWorkloadEndsWithOneRowPerNodeCount(t *testing.T) {
 	want := []string{
-		"failures commands/s commands/s downtime received executed",
-		"nodes tolerated in all per node per year per 30 days per 30 days",
-		"3 1 60 20 94.6 s 155,520,000 388,800,000",
-		"4 1 80 20 3.15 min 207,360,000 518,400,000",
-		"5 2 100 20 315 ms 259,200,000 648,000,000",
+		"failures commands/s commands/s downtime received executed per",
+		"nodes tolerated in all per node per year per 30 days 30 days",
+		"3 1 150 50 94.6 s 388,800,000 622,080,000",
+		"4 1 200 50 3.15 min 518,400,000 829,440,000",
+		"5 2 250 50 315 ms 648,000,000 1,036,800,000",
 	}
 	for _, guard := range []string{"", "-loss-guard 30s"} {
 		status, out, _ := runWorkload(t, "-masters 3,4,5 -job 1s -rate 10/s "+guard)
@@ -197,7 +197,7 @@ func TestSoakServersSeeOnlyTheAnnouncedTraffic(t *testing.T) {
 	defer monitor.Close()
 
 	_, out, _ := runWorkload(t, args+" -yes")
-	require.Contains(timing, out, "PASS: 2 of 2")
+	require.Contains(timing, out, "PASS: 3 of 3")
 	commands, err := monitor.Commands()
 	require.NoError(t, err)
 	received := 0
@@ -212,6 +212,20 @@ func TestSoakServersSeeOnlyTheAnnouncedTraffic(t *testing.T) {
 	assert.NotContains(t, do(t, server, "INFO keyspace"), "keys=")
 }
 
+func TestSoakAServerThatRefusesTrackingPassesWithRESP2(t *testing.T) {
+	soak.Only(t)
+	server, timing := process.Nodes(t, 1, process.Config{})[0], soak.Begin(t)
+	do(t, server, "ACL SETUSER limited on >secret ~* +@all -client")
+	args := "-job 500ms -rate 1/h -yes -urls redis://limited:secret@" + server.Addr()
+
+	status, out, _ := runWorkload(t, args)
+	assert.Equal(timing, command.Different, status)
+	assert.Contains(timing, out, "?protocol=2")
+
+	_, out, _ = runWorkload(t, args+"?protocol=2")
+	assert.Contains(timing, out, "PASS: 2 of 2")
+}
+
 func TestSoakOtherClientsAndDeniedInfoDoNotFailTheRun(t *testing.T) {
 	soak.Only(t)
 	server, timing := process.Nodes(t, 1, process.Config{})[0], soak.Begin(t)
@@ -224,8 +238,8 @@ func TestSoakOtherClientsAndDeniedInfoDoNotFailTheRun(t *testing.T) {
 		}
 	})
 	for login, note := range map[string]string{"": "are omitted", "limited:secret@": "were not measured"} {
-		_, out, _ := runWorkload(t, "-job 300ms -rate 100/s -yes -urls redis://"+login+server.Addr())
+		_, out, _ := runWorkload(t, "-job 500ms -rate 100/s -yes -urls redis://"+login+server.Addr())
 		assert.Contains(timing, out, "Executed commands "+note)
-		assert.Contains(timing, out, "PASS: 1 of 1")
+		assert.Contains(timing, out, "PASS: 2 of 2")
 	}
 }

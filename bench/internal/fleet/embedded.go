@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +44,7 @@ func startEmbedded(n int) (*Fleet, error) {
 // of a proxy fault. countCommand always returns false, so the fault is never injected.
 func (m *embeddedNode) startCounting() {
 	m.front.Add(proxy.Fault{Kind: proxy.Cut, Match: m.countCommand})
+	m.front.Add(proxy.Fault{Kind: proxy.Cut, Match: m.countCommand, Commands: []string{"CLIENT TRACKING"}})
 }
 
 func (m *embeddedNode) stop() error { return m.front.Close() }
@@ -52,7 +52,7 @@ func (m *embeddedNode) stop() error { return m.front.Close() }
 func (m *embeddedNode) countCommand(args []string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.calls[strings.ToLower(args[0])]++
+	m.calls[nameOf(args)]++
 	return false
 }
 

@@ -92,7 +92,7 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 	}
 	counts, renewed := map[string]int{}, map[string]bool{}
 	for _, c := range commands {
-		name := strings.ToLower(c.Args[0])
+		name := nameOf(c.Args)
 		if c.Client == "lua" || ignoredCommands[name] || c.Time.After(until) {
 			continue
 		}
@@ -105,6 +105,15 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 		counts[name]++
 	}
 	return counts, nil
+}
+
+// nameOf returns the lower-case name of a command, or trackingCommand.
+func nameOf(args []string) string {
+	name := strings.ToLower(args[0])
+	if name == "client" && len(args) > 1 && strings.EqualFold(args[1], "tracking") {
+		return trackingCommand
+	}
+	return name
 }
 
 // RepeatedRound is the name under which the Recording of a redis-server counts the second and later

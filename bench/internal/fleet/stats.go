@@ -27,6 +27,16 @@ func (s Stats) Locking() int64 { return s.Calls["set"] + s.Scripts() }
 // Scripts returns the number of EVAL and EVALSHA calls.
 func (s Stats) Scripts() int64 { return s.Calls["evalsha"] + s.Calls["eval"] }
 
+// Tracking returns the number of CLIENT TRACKING calls, provided that no client has connected.
+func (s Stats) Tracking() int64 { return s.Calls[trackingCommand] + s.Unmonitored() }
+
+// Unmonitored returns the number of calls that MONITOR omits. Redis 6 treats CLIENT as a single
+// administrative command, so it neither counts its subcommands apart nor shows them.
+func (s Stats) Unmonitored() int64 { return s.Calls["client"] }
+
+// trackingCommand is the name of CLIENT TRACKING in Calls, and in a Recording.
+const trackingCommand = "client|tracking"
+
 // ownCommands are sent by the measurement itself.
 var ownCommands = map[string]bool{"info": true, "config": true, "config|resetstat": true, "monitor": true, "echo": true}
 

@@ -20,6 +20,8 @@ var labels = map[string]string{
 	"what":                "case",
 	"lock, no contention": "acquire and release",
 	"job of 60 s":         "60 s job, 5 extensions",
+	"hold of 300 ms":      "300 ms hold",
+	"with watch":          "total with watch",
 	"release, undo":       "release or rollback",
 	"one node":            "per node",
 	"commands:total":      "measured total",

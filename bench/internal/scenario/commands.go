@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
@@ -20,11 +21,13 @@ var NodeCounts = []int{1, 3, 5, 7}
 var Commands = Scenario{
 	Name:  "commands",
 	Title: "Commands per lock, by node count",
-	About: "Commands for one lock, summed over all nodes, as counted by the servers (SET, EVALSHA and EVAL in INFO commandstats) and cross-checked with MONITOR. " +
+	About: "Commands for one lock, summed over all nodes, as counted by the servers (SET, EVALSHA, EVAL and CLIENT TRACKING in INFO commandstats, and GET in MONITOR) and cross-checked with MONITOR. " +
 		"The prediction is one command per node for each acquisition, extension and release. A failed attempt costs one command per node, and its rollback another. " +
+		"The watch of a lock that is held for over 250 ms adds three commands per node: CLIENT TRACKING ON, a GET, and CLIENT TRACKING ON OPTIN before the release. " +
 		"The job runs for 60 s on a simulated clock and extends its 30 s TTL every 10 s.",
 	Run: func(ctx context.Context, e *Env) error {
 		e.note("Totals are the commands received from a busy client, which needs no handshake or PING.")
+		e.note("The columns before the watch are Redlock's own commands, and the columns after it include the watch.")
 		e.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
 		for _, n := range NodeCounts {
 			if err := e.measureCommands(ctx, n); err != nil {
@@ -48,17 +51,18 @@ func (e *Env) measureCommands(ctx context.Context, n int) error {
 		return err
 	}
 	defer f.Close()
-	const locks = 20 // the counts are exact, so more locks would only take longer
+	const locks = 5 // the counts are exact, so more locks would only take longer
 	for _, job := range []struct {
 		what     string
 		duration time.Duration
 	}{
 		{"lock, no contention", time.Millisecond},
+		{"hold of 300 ms", 300 * time.Millisecond},
 		{"job of 60 s", exampleJob.Duration},
 	} {
 		w := exampleJob
 		w.Duration = job.duration
-		t, err := countJobs(ctx, f, locks, w.Extensions())
+		t, err := countJobs(ctx, f, locks, w)
 		if err != nil {
 			return err
 		}
@@ -91,13 +95,26 @@ func (e *Env) addCounts(n int, what string, locks int, predicted cost.Breakdown,
 	sample("release, undo", predicted.Release.Received, t.released)
 	sample("total", predicted.Locking().Received, t.acquired+t.extended+t.released)
 	sample("one node", predicted.Locking().Received/n, t.nodes...)
-	sample("sent", predicted.Locking().Received, t.sent)
-	sample("executed", predicted.Locking().Executed, t.executed)
+
+	all := predicted.Locking().Plus(predicted.Watch())
+	sample("watch", predicted.Watch().Received, t.watched)
+	sample("with watch", all.Received, t.acquired+t.extended+t.released+t.watched)
+	sample("sent", all.Received, t.sent)
+	sample("executed", all.Executed, t.executed)
 }
 
-// countJobs counts the commands of jobs that each extend their own lock a given number of times.
-func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally, error) {
-	simulated := clock.NewSkewed(nil)
+// steppedClock returns a clock that in effect moves only with Step, so that the speed of the machine does
+// not decide whether a lock becomes old enough to be watched.
+func steppedClock() *clock.Skewed {
+	c := clock.NewSkewed(nil)
+	c.SetRate(1e-6)
+	return c
+}
+
+// countJobs counts the commands of the given number of jobs like w's. The jobs run one after another,
+// because overlapping jobs would share their CLIENT TRACKING commands.
+func countJobs(ctx context.Context, f *fleet.Fleet, jobs int, w cost.Workload) (tally, error) {
+	simulated := steppedClock()
 	client, err := openEager(ctx, f, &redlock.Options{
 		Clock:       simulated,
 		NodeTimeout: 2 * exampleJob.Duration, // so that advancing the clock never causes a timeout
@@ -112,46 +129,84 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	}
 	defer m.close()
 
-	locks := make([]*redlock.Lock, jobs)
-	for i := range locks {
-		if locks[i], err = client.TryAcquire(ctx, fmt.Sprint("job-", i), exampleJob.TTL); err != nil {
+	counter := jobCounter{job: w, client: client, clock: simulated, meter: m}
+	for i := range jobs {
+		if err := counter.run(ctx, fmt.Sprint("job-", i)); err != nil {
 			return tally{}, err
 		}
 	}
-	n := int64(len(f.Nodes) * jobs)
-	for i := range extensions {
-		// Wait for every node, because the client replaces an unsent extension with the next
-		// extension, which would lower the count.
-		if err := m.expect(ctx, n*int64(1+i)); err != nil {
-			return tally{}, err
-		}
-		simulated.Step(exampleJob.Every())
-		time.Sleep(2 * time.Millisecond) // the script skips PEXPIRE unless the key's TTL has decreased
-		for _, l := range locks {
-			if err := l.Extend(ctx, exampleJob.TTL); err != nil {
-				return tally{}, err
-			}
-		}
-	}
-	if err := m.expect(ctx, n*int64(1+extensions)); err != nil {
-		return tally{}, err
-	}
-	extended := m.scripts
-	simulated.Step(exampleJob.Every())
-	for _, l := range locks {
-		if err := l.Release(ctx); err != nil {
-			return tally{}, err
-		}
-	}
+
 	t, err := m.end(ctx, client)
-	t.extended = extended
-	t.released = m.scripts - extended
+	t.extended = counter.extended
+	t.released = m.scripts - counter.extended
 	return t, err
+}
+
+// A jobCounter runs jobs step by step. It waits for every node after each step, because the client
+// replaces an unsent extension with the next extension, which would lower the count.
+type jobCounter struct {
+	job    cost.Workload
+	client *redlock.Client
+	clock  *clock.Skewed
+	meter  *meter
+
+	commands, reads int64 // what the nodes must have received so far
+	extended        int64 // the scripts that the nodes have counted while a lock was held
+}
+
+func (c *jobCounter) run(ctx context.Context, name string) error {
+	l, err := c.client.TryAcquire(ctx, name, c.job.TTL)
+	if err != nil {
+		return err
+	}
+	if err := c.awaitRound(ctx); err != nil {
+		return err
+	}
+
+	before := c.meter.scripts
+	if err := c.hold(ctx, l); err != nil {
+		return err
+	}
+	c.extended += c.meter.scripts - before
+
+	if err := l.Release(ctx); err != nil {
+		return err
+	}
+	return c.awaitRound(ctx)
+}
+
+// hold advances the clock to the start of the lock's watch, and then to each extension.
+func (c *jobCounter) hold(ctx context.Context, l *redlock.Lock) error {
+	if c.job.IsWatched() {
+		c.clock.Step(lease.FirstRepair)
+		c.reads += int64(len(c.meter.fleet.Nodes))
+		if err := c.meter.expectReads(ctx, c.reads); err != nil {
+			return err
+		}
+	}
+
+	for range c.job.Extensions() {
+		c.clock.Step(c.job.Every())
+		time.Sleep(2 * time.Millisecond) // the script skips PEXPIRE unless the key's TTL has decreased
+		if err := l.Extend(ctx, c.job.TTL); err != nil {
+			return err
+		}
+		if err := c.awaitRound(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitRound waits until every node has received one more lock command.
+func (c *jobCounter) awaitRound(ctx context.Context) error {
+	c.commands += int64(len(c.meter.fleet.Nodes))
+	return c.meter.expect(ctx, c.commands)
 }
 
 // countFailures counts the commands of attempts to acquire a lock that another client holds.
 func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, error) {
-	holder, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
+	holder, err := openEager(ctx, f, &redlock.Options{Clock: steppedClock(), NodeTimeout: countTimeout})
 	if err != nil {
 		return tally{}, err
 	}

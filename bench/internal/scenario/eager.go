@@ -8,6 +8,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/internal/redis/redisnode"
+	"github.com/quorumlock/redlock/internal/redis/tracking"
 	"github.com/quorumlock/redlock/internal/testkit/redisnodetest"
 	"github.com/quorumlock/redlock/node"
 )
@@ -20,8 +21,24 @@ type eager struct{ node.Node }
 
 func (n eager) Send(r *node.Request) {
 	if r.Begin() {
-		n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+		n.Node.Send(&node.Request{Command: r.Command, Timeout: r.Timeout, Index: r.Index, To: forwarder{r}})
 	}
+}
+
+// Track implements [tracking.Tracker].
+func (n eager) Track(key, value string, w tracking.Watch) {
+	n.Node.(tracking.Tracker).Track(key, value, w)
+}
+
+// A forwarder is the receiver of a request's copy. It gives the copy the watch of the original.
+type forwarder struct{ original *node.Request }
+
+func (f forwarder) Answered(_ *node.Request, a node.Answer) { f.original.Answer(a) }
+
+// Holder implements [tracking.Watcher].
+func (f forwarder) Holder() tracking.Holder {
+	watch, _ := tracking.WatchOf(f.original)
+	return watch.Holder
 }
 
 // openEager returns a client of eager nodes. It connects to all nodes first, so that no handshake

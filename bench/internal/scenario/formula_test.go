@@ -17,16 +17,22 @@ import (
 )
 
 func TestTheCostModelPredictsTheClient(t *testing.T) {
-	const s = time.Second
+	const s, ms = time.Second, time.Millisecond
 	for name, w := range map[string]cost.Workload{
-		"starts tie with the idle limit": {Jobs: 4, Interval: 5 * s, Duration: 25 * s, TTL: 30 * s},
-		"starts tie with extensions":     {Jobs: 6, Interval: 10 * s, Duration: 30 * s, TTL: 30 * s, Contended: 0.5},
-		"hour-long jobs":                 {Jobs: 2, Interval: 7 * s, Duration: time.Hour, TTL: 600 * s},
-		"cron with a stop margin":        {Jobs: 2, Interval: s, Duration: 20 * s, TTL: 9 * s, StopMargin: 5 * s, Contended: 1, ShortLived: true, Fencing: true},
-		"five hosts skip":                {Jobs: 2, Interval: 60 * s, Duration: s, TTL: 30 * s, Contended: 1, Hosts: 5},
-		"five hosts wait":                {Jobs: 9, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Hosts: 5, Wait: true, Fencing: true},
-		"waits with one poll":            {Jobs: 3, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Wait: true, Fencing: true},
-		"waits with a short TTL":         {Jobs: 3, Interval: s, Duration: 5 * s, TTL: s / 2, Contended: 1, Wait: true},
+		"starts tie with the idle limit":       {Jobs: 4, Interval: 5 * s, Duration: 25 * s, TTL: 30 * s},
+		"starts tie with extensions":           {Jobs: 6, Interval: 10 * s, Duration: 30 * s, TTL: 30 * s, Contended: 0.5},
+		"hour-long jobs":                       {Jobs: 2, Interval: 7 * s, Duration: time.Hour, TTL: 600 * s},
+		"cron with a stop margin":              {Jobs: 2, Interval: s, Duration: 20 * s, TTL: 9 * s, StopMargin: 5 * s, Contended: 1, ShortLived: true, Fencing: true},
+		"a hold that ends as its watch is due": {Jobs: 2, Interval: s, Duration: 275 * ms, TTL: 30 * s},
+		"a watch prevents a PING":              {Jobs: 2, Interval: 60 * s, Duration: 5200 * ms, TTL: 30 * s},
+		"watches tie with releases":            {Jobs: 12, Interval: 25 * ms, Duration: 400 * ms, TTL: 30 * s},
+		"extensions tie with fenced starts":    {Jobs: 8, Interval: s, Duration: 3500 * ms, TTL: 3 * s, Fencing: true},
+		"extensions precede the watch":         {Jobs: 6, Interval: 130 * ms, Duration: s, TTL: 300 * ms},
+		"an extension ties with the watch":     {Jobs: 6, Interval: 5 * ms, Duration: s, TTL: 750 * ms},
+		"five hosts skip":                      {Jobs: 2, Interval: 60 * s, Duration: s, TTL: 30 * s, Contended: 1, Hosts: 5},
+		"five hosts wait":                      {Jobs: 9, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Hosts: 5, Wait: true, Fencing: true},
+		"waits with one poll":                  {Jobs: 3, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Wait: true, Fencing: true},
+		"waits with a short TTL":               {Jobs: 3, Interval: s, Duration: 5 * s, TTL: s / 2, Contended: 1, Wait: true},
 	} {
 		got, err := workload.Simulate(t.Context(), workload.Spec{Workload: w}, 3)
 		require.NoError(t, err, name)

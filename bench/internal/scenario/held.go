@@ -13,6 +13,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/lock/lease"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // Held measures the cost of holding locks with keep-alive.
@@ -75,6 +77,9 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	before := footprint()
 	locks, err := acquireAll(ctx, client, h)
 	if err != nil {
+		return err
+	}
+	if err := wait.For(ctx, 2*lease.FirstRepair); err != nil { // the memory includes the watches
 		return err
 	}
 	after := footprint()

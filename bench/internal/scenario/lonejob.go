@@ -38,7 +38,7 @@ func (e *Env) loneJobsOn(ctx context.Context, n int) error {
 		}
 		runs = append(runs, commandCount{
 			measured: cost.Count{Received: r.Received, Executed: r.Executed}, predicted: w.Predict(n).Total(),
-			handshake: r.Setup.Received, pings: r.Commands["PING"],
+			handshake: r.Setup.Received, pings: r.Commands["PING"], watch: r.Watch(),
 		})
 	}
 	first, second, wait := runs[0], runs[1].minus(runs[0]), runs[2].minus(runs[0])
@@ -52,12 +52,15 @@ func (e *Env) loneJobsOn(ctx context.Context, n int) error {
 }
 
 type commandCount struct {
-	measured, predicted cost.Count
-	handshake, pings    int // commands that the field "measured" also counts
+	measured, predicted     cost.Count
+	handshake, pings, watch int // commands that the field "measured" also counts
 }
 
 func (c commandCount) minus(o commandCount) commandCount {
-	return commandCount{c.measured.Minus(o.measured), c.predicted.Minus(o.predicted), c.handshake - o.handshake, c.pings - o.pings}
+	return commandCount{
+		measured: c.measured.Minus(o.measured), predicted: c.predicted.Minus(o.predicted),
+		handshake: c.handshake - o.handshake, pings: c.pings - o.pings, watch: c.watch - o.watch,
+	}
 }
 
 func (c commandCount) samples(n int, what string, relation report.Relation) []report.Sample {
@@ -70,6 +73,7 @@ func (c commandCount) samples(n int, what string, relation report.Relation) []re
 	return []report.Sample{
 		sample("handshake", c.handshake, nil),
 		sample("PING", c.pings, nil),
+		sample("watch", c.watch, nil),
 		sample("total", c.measured.Received, &report.Want{Relation: relation, Value: float64(c.predicted.Received)}),
 		sample("executed", c.measured.Executed, &report.Want{Relation: relation, Value: float64(c.predicted.Executed)}),
 	}

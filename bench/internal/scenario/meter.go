@@ -14,12 +14,14 @@ type meter struct {
 	fleet          *fleet.Fleet
 	records        []fleet.Recording
 	sets, scripts  int64 // calls on all nodes at the last reading
+	switches       int64 // like sets, for CLIENT TRACKING
 	executedBefore int64 // executed commands when the meter started
 }
 
 // A tally holds the command counts of one measurement.
 type tally struct {
 	acquired, extended, released int64   // commands per operation, summed over all nodes
+	watched                      int64   // CLIENT TRACKING, and GET outside scripts
 	nodes                        []int64 // SET, EVAL and EVALSHA calls on each node
 	sent                         int64   // all commands that MONITOR recorded from clients
 	executed                     int64   // includes the calls inside scripts
@@ -52,13 +54,14 @@ func (m *meter) close() {
 	}
 }
 
-// read returns the counters of each node, and updates m.sets and m.scripts.
+// read returns the counters of each node, and updates their sums in m.
 func (m *meter) read() ([]fleet.Stats, error) {
 	stats, err := m.fleet.Stats()
-	m.sets, m.scripts = 0, 0
+	m.sets, m.scripts, m.switches = 0, 0, 0
 	for _, s := range stats {
 		m.sets += s.Calls["set"]
 		m.scripts += s.Scripts()
+		m.switches += s.Tracking()
 	}
 	return stats, err
 }
@@ -77,6 +80,19 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 		return fmt.Errorf("the servers counted %d commands in %v, expected %d", m.sets+m.scripts, countTimeout, commands)
 	}
 	return nil
+}
+
+// expectReads waits until the servers have received the given number of GETs.
+func (m *meter) expectReads(ctx context.Context, reads int64) error {
+	var got int64
+	arrived, err := pollUntil(ctx, countTimeout, func() (_ bool, err error) {
+		got, err = m.reads()
+		return got >= reads, err
+	})
+	if err == nil && !arrived {
+		return fmt.Errorf("the servers received %d GETs in %v, expected %d", got, countTimeout, reads)
+	}
+	return err
 }
 
 // settle waits up to 300 ms for the given number of commands. A timeout is not an error, because
@@ -103,11 +119,20 @@ func (m *meter) end(ctx context.Context, client *redlock.Client) (t tally, err e
 	t.acquired = m.sets
 	for _, s := range stats {
 		t.nodes = append(t.nodes, s.Locking())
+		t.sent += s.Unmonitored()
 	}
 	if t.executed, err = m.executed(); err != nil {
 		return t, err
 	}
-	t.sent, err = m.sent()
+
+	reads, err := m.reads()
+	if err != nil {
+		return t, err
+	}
+	t.watched = reads + m.switches
+
+	sent, err := m.sent()
+	t.sent += sent
 	return t, err
 }
 
@@ -121,6 +146,19 @@ func (m *meter) executed() (total int64, err error) {
 		total += count
 	}
 	return total - m.executedBefore, nil
+}
+
+// reads returns how many GETs the clients have sent. It uses MONITOR, because the servers' counters
+// include the calls inside scripts.
+func (m *meter) reads() (reads int64, err error) {
+	for _, r := range m.records {
+		commands, err := r.Commands(time.Now())
+		if err != nil {
+			return 0, err
+		}
+		reads += int64(commands["get"])
+	}
+	return reads, nil
 }
 
 func (m *meter) sent() (sent int64, err error) {

@@ -34,7 +34,20 @@ func TestCommandCountsMatchTheFormula(t *testing.T) {
 			if kind == fleet.Process {
 				process.Need(t)
 			}
-			assert.Equal(t, len(scenario.NodeCounts)*(3*7+3*2), quick(t, kind, scenario.Commands).Checked())
+			run := quick(t, kind, scenario.Commands)
+			assert.Equal(t, len(scenario.NodeCounts)*(4*9+3*2), run.Checked())
+
+			onThreeNodes := map[string]float64{}
+			for _, s := range run.Section("commands").Samples {
+				if s.Param("N") == "3" {
+					onThreeNodes[s.Param("what")+": "+s.Quantity] = s.Median()
+				}
+			}
+			assert.Subset(t, onThreeNodes, map[string]float64{
+				"job of 60 s: total": 21, "job of 60 s: watch": 9, "job of 60 s: with watch": 30,
+				"hold of 300 ms: total": 6, "hold of 300 ms: watch": 9, "hold of 300 ms: with watch": 15,
+				"lock, no contention: total": 6, "lock, no contention: watch": 0,
+			})
 		})
 	}
 }

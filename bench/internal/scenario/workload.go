@@ -121,7 +121,7 @@ func (r *workloadRun) check(row *workloadRow) {
 		}
 		return s
 	}
-	want := r.sample.Predict(row.nodes).Total()
+	want := r.expected(row)
 	received, executed := total("received", row.Received, want.Received), total("executed", row.Executed, want.Executed)
 	r.Add(received)
 	switch {
@@ -136,9 +136,35 @@ func (r *workloadRun) check(row *workloadRow) {
 	}
 	if !received.Met() && r.Workload.RealTime {
 		r.note("For -masters %d, jobs started or ended up to %v late. The prediction assumes no latency. A delay can "+
-			"add or remove an extension or a PING, and a very short job can end before its client reaches every node.",
+			"add or remove an extension, a watch or a PING, and a very short job can end before its client reaches every node.",
 			row.nodes, row.Lag.Round(100*time.Microsecond))
 	}
+	if !received.Met() && r.Workload.Servers != nil && r.sample.IsWatched() {
+		r.note("The prediction also assumes that every server accepts CLIENT TRACKING. Otherwise, add ?protocol=2 to all URLs.")
+	}
+}
+
+// expected returns the commands that the row's run must have sent, apart from logins.
+//
+// If jobs overlap on one client, the order of their requests decides the number of CLIENT TRACKING
+// commands, and in real time any delay can change that order. That number is then checked against a
+// limit of its own, and the totals must be exact for the measured number.
+func (r *workloadRun) expected(row *workloadRow) cost.Count {
+	p := r.sample.Predict(row.nodes)
+	overlaps := r.sample.Jobs > 1 && !r.sample.ShortLived && r.sample.Job(1).Start < r.sample.Job(0).End
+	if !r.Workload.RealTime || !overlaps || !r.sample.IsWatched() {
+		return p.Total()
+	}
+
+	switches := row.Commands[workload.TrackingCommand]
+	s := row.sample("received", "CLIENT TRACKING", report.Number, float64(switches))
+	s.Want = report.Max(float64(r.sample.MaxSwitches() * row.nodes))
+	r.Add(s)
+	r.note("For -masters %d, the predicted totals use the measured number of CLIENT TRACKING commands, "+
+		"which depends on the order of the requests of overlapping jobs.", row.nodes)
+
+	p.Holders.Tracking = cost.Count{Received: switches, Executed: switches}
+	return p.Total()
 }
 
 // scaledSection starts a section whose figures are scaled from the sample to the whole workload.
@@ -152,6 +178,9 @@ func (r *workloadRun) scaledSection(name, title, about string) {
 func (r *workloadRun) reportCommands() {
 	r.scaledSection("workload-total", "Commands on all nodes", "Figures per second are the figures per job times the rate.")
 	r.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
+	if r.sample.IsWatched() {
+		r.note("The watch is a GET and the CLIENT TRACKING commands. The other columns include it.")
+	}
 	if r.sample.HasTimers() {
 		r.note("Figures per job include the ticks and the calls of Ping between the jobs.")
 	}
@@ -190,6 +219,9 @@ func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
 			add("executed", "measured", row.measured.Executed)
 		}
 		add("executed", "predicted", row.predicted.Executed)
+	}
+	if r.sample.IsWatched() {
+		r.Add(row.sample("received", "watch per job", report.Number, withoutFloatError(row.measured.Watch/divisor)))
 	}
 }
 
@@ -232,7 +264,7 @@ func (r *workloadRun) reportLossGuard() {
 // reportSummary gives the figures that decide how many nodes to use, and the totals for 30 days.
 func (r *workloadRun) reportSummary() {
 	r.scaledSection("workload-summary", "Summary by node count", "Commands are measured, and the other figures are computed.")
-	r.note("Commands/s are those that the nodes receive. Executed commands add the calls inside scripts.")
+	r.note("Commands/s are those that the nodes receive, including the watch. Executed commands add the calls inside scripts.")
 	for _, sentence := range r.Workload.Timers() {
 		r.note("%s", sentence)
 	}

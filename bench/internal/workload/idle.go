@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
@@ -16,6 +17,7 @@ const idleAfter = 5 * time.Second
 type request struct {
 	at        time.Duration
 	extension bool // an extension needs no check
+	watch     bool // the GET that starts a watch, which needs no check either, or a later extension
 }
 
 // A connection counts the checks that precede its requests.
@@ -27,7 +29,7 @@ type connection struct {
 
 // send records a request, which must not precede the previous request.
 func (c *connection) send(r request) {
-	if c.used && !r.extension && r.at-c.last > idleAfter {
+	if c.used && !r.extension && !r.watch && r.at-c.last > idleAfter {
 		c.checks++
 	}
 	c.used, c.last = true, r.at
@@ -70,10 +72,7 @@ func (s Spec) checksUnderOnce(r role) int {
 // checksAddedByPing returns how many checks the calls of Client.Ping add on one connection. The
 // result is negative if the calls keep the connection from being idle.
 func (s Spec) checksAddedByPing(r role) int {
-	part := s
-	if s.Tick == 0 {
-		part.Jobs = min(s.Jobs, maxSampleJobs) // limits the number of requests to list
-	}
+	part := s.listedPart()
 	requests := part.requests(r)
 
 	var c connection
@@ -90,6 +89,14 @@ func (s Spec) checksAddedByPing(r role) int {
 	}
 
 	return int(float64(c.checks-countChecks(requests)) * ratio(s.Jobs, part.Jobs))
+}
+
+// listedPart returns s with few enough jobs to list their requests.
+func (s Spec) listedPart() Spec {
+	if s.Tick == 0 {
+		s.Jobs = min(s.Jobs, maxSampleJobs)
+	}
+	return s
 }
 
 // requests returns the requests of a long-lived client without Client.Ping, sorted by time.
@@ -126,10 +133,14 @@ func sortedByTime(requests []request) []request {
 func (s Spec) jobRequests(r role, job cost.Job) []request {
 	if r == holder {
 		requests := []request{{at: job.Start}}
-		for at, every := job.Start, s.Every(); at+every < job.End; at += every {
-			requests = append(requests, request{at: at + every, extension: true})
+		readAt, isWatched := job.Start+lease.FirstRepair, s.IsWatched()
+		if isWatched {
+			requests = append(requests, request{at: readAt, watch: true})
 		}
-		return append(requests, request{at: job.End})
+		for at, every := job.Start+s.Every(), s.Every(); at < job.End; at += every {
+			requests = append(requests, request{at: at, extension: true, watch: isWatched && at >= readAt})
+		}
+		return sortedByTime(append(requests, request{at: job.End}))
 	}
 
 	arrival := []request{{at: job.Arrival}}

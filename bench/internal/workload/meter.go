@@ -29,6 +29,9 @@ var (
 	setupCommands = append([]string{"HELLO", "SCRIPT"}, loginCommands...)
 )
 
+// TrackingCommand is the name under which a [Result] counts CLIENT TRACKING, which is no part of a login.
+const TrackingCommand = "CLIENT TRACKING"
+
 // A meter counts traffic on the client's side of each connection, which needs no permissions
 // and excludes the servers' other clients.
 type meter struct {
@@ -106,13 +109,26 @@ func (c *meteredConn) count(written []byte) {
 		if err != nil {
 			return
 		}
-		first, _, _ := resp.Parse(command.Data) // cannot fail, because the whole command was parsed
-		name := strings.ToUpper(string(first.Data))
+		name := nameOf(command)
 		c.meter.result.Commands[name]++
 		c.inSetup = c.inSetup && slices.Contains(setupCommands, name)
 		c.addLocked(Traffic{Received: 1, BytesIn: size})
 		c.partial = c.partial[size:]
 	}
+}
+
+// nameOf returns the upper-case name of a command, or TrackingCommand.
+func nameOf(command resp.Value) string {
+	first, size, _ := resp.Parse(command.Data) // cannot fail, because the whole command was parsed
+	name := strings.ToUpper(string(first.Data))
+	if name != "CLIENT" {
+		return name
+	}
+
+	if second, _, _ := resp.Parse(command.Data[size:]); strings.EqualFold(string(second.Data), "TRACKING") {
+		return TrackingCommand
+	}
+	return name
 }
 
 func (c *meteredConn) addLocked(t Traffic) {

@@ -11,6 +11,7 @@ import (
 // The cost on one node of the commands that package cost does not export or does not model.
 var (
 	check        = cost.Count{Received: 1, Executed: 1} // PING
+	tracking     = cost.Count{Received: 1, Executed: 1} // CLIENT TRACKING
 	subscription = cost.Count{Received: 2, Executed: 2} // HELLO and SUBSCRIBE
 	readAbsent   = cost.Count{Received: 1, Executed: 2} // a script that calls GET
 	readRecord   = cost.Count{Received: 1, Executed: 3} // a script that calls GET and PTTL
@@ -40,6 +41,7 @@ func (s Spec) Predict(nodes int) (p cost.Prediction) {
 	if s.Ping > 0 {
 		s.addPings(&p.Holders, holder, nodes)
 		s.addPings(&p.Contenders, contender, nodes)
+		p.Holders.Tracking = p.Holders.Tracking.Plus(tracking.Times(nodes * s.switchesAddedByPing()))
 	}
 	return p
 }
@@ -48,6 +50,7 @@ func (s Spec) Predict(nodes int) (p cost.Prediction) {
 func (s Spec) oneJob() cost.Workload {
 	w := s.Workload
 	w.Jobs = 1
+	w.Endless = false
 	return w
 }
 
@@ -70,6 +73,24 @@ func (s Spec) addPings(b *cost.Breakdown, r role, nodes int) {
 	}
 }
 
+// switchesAddedByPing returns how many CLIENT TRACKING commands the calls of Client.Ping add on one
+// connection of host 0. With fencing, Ping sends a script, which suspends tracking until the next extension.
+func (s Spec) switchesAddedByPing() int {
+	if !s.Fencing {
+		return 0
+	}
+
+	part, switches := s.listedPart(), 0
+	requests := part.requests(holder)
+	for i, next := range requests[1:] {
+		previous := requests[i]
+		if previous.watch && next.watch && part.pingsBefore(previous.at) < part.pingsBefore(next.at) {
+			switches += 2
+		}
+	}
+	return switches * s.Jobs / part.Jobs
+}
+
 // predictTicks returns the handshakes, the checks of idle connections and the idle ticks of the hosts
 // with that role.
 func (s Spec) predictTicks(r role, nodes int) cost.Breakdown {
@@ -88,6 +109,13 @@ func (s Spec) predictHolder(nodes int) cost.Breakdown {
 	b.Acquire = b.Acquire.Plus(lock.Acquire.Plus(recordRun).Times(s.Jobs * nodes))
 	b.Extend = lock.Extend.Times(s.Jobs * nodes)
 	b.Release = lock.Release.Times(s.Jobs * nodes)
+	b.Read = lock.Read.Times(s.Jobs * nodes)
+
+	series := s.periods() // the jobs of a period run in step, so one client switches tracking for all of them
+	if s.ShortLived {
+		series = s.Jobs
+	}
+	b.Tracking = lock.Tracking.Times(series * nodes)
 	return b
 }
 

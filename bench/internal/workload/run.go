@@ -42,6 +42,9 @@ func (r Result) Logins() (n int) {
 	return n
 }
 
+// Watch returns the number of commands that make the nodes report a change to a held key.
+func (r Result) Watch() int { return r.Commands["GET"] + r.Commands[TrackingCommand] }
+
 // Run runs w on the servers, with keys that start with prefix. It deletes those keys even if it
 // fails or ctx ends; the error wraps [ErrCleanup] if keys may remain.
 func Run(ctx context.Context, w Spec, servers []*redis.Options, prefix string) (Result, error) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/redis/resp"
 	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
@@ -37,6 +38,14 @@ func (c *Config) steady() Spec {
 		contenders = min(contenders, maxLongWaits)
 	}
 	w.Jobs = int(math.Round(float64(contenders) / w.Contended))
+	return w
+}
+
+// endless returns the steady workload for the figures per job. A sample can need fewer CLIENT TRACKING
+// commands per job, because its first jobs meet no release, and its last jobs no extension.
+func (c *Config) endless() Spec {
+	w := c.steady()
+	w.Endless = true
 	return w
 }
 
@@ -112,13 +121,16 @@ func (c *Config) commands(w Spec) (sum int) {
 }
 
 // PerJob is the mean cost of a job and its contenders, summed over all nodes.
-type PerJob struct{ Received, Executed, BytesIn, BytesOut float64 }
+type PerJob struct {
+	Received, Executed, BytesIn, BytesOut float64
+	Watch                                 float64 // the part of Received that watches the key
+}
 
 // SteadyState returns the cost per job, without the one-time setup of long-lived clients. It
 // scales the sample's result by the ratio of the predictions for the workload and for the sample,
-// which is 1 unless the sample was reduced. Bytes are not predicted.
+// which is 1 unless [Config.Reduced] reports true. Bytes are not predicted.
 func (c *Config) SteadyState(sample Spec, nodes int, r Result) (predicted, measured PerJob) {
-	w := c.steady()
+	w := c.endless()
 	setup, rest := split(w, nodes)
 	sampleSetup, sampleRest := split(sample, nodes)
 	if !w.ShortLived {
@@ -128,24 +140,51 @@ func (c *Config) SteadyState(sample Spec, nodes int, r Result) (predicted, measu
 		return (outsideSetup + float64(inSetup)*ratio(setup, sampleSetup)) / float64(w.Jobs)
 	}
 	from, to := sample.Predict(nodes), w.Predict(nodes)
-	bytes := func(total, inSetup, contenders int, ping string) float64 {
-		return perJob(scaleBytes(total-inSetup-contenders, len(ping), from.Holders, to.Holders)+
-			scaleBytes(contenders, len(ping), from.Contenders, to.Contenders), inSetup)
+	bytes := func(total, inSetup, contenders int, sizes fixedSizes) float64 {
+		return perJob(sizes.scale(total-inSetup-contenders, from.Holders, to.Holders)+
+			sizes.scale(contenders, from.Contenders, to.Contenders), inSetup)
 	}
-	predicted = PerJob{Received: ratio(setup+rest.Received, w.Jobs), Executed: ratio(setup+rest.Executed, w.Jobs)}
+	watch, sampleWatch := to.Holders.Watch().Received, from.Holders.Watch().Received
+
+	predicted = PerJob{
+		Received: ratio(setup+rest.Received, w.Jobs),
+		Executed: ratio(setup+rest.Executed, w.Jobs),
+		Watch:    ratio(watch, w.Jobs),
+	}
 	return predicted, PerJob{
 		Received: perJob(float64(r.Received-r.Setup.Received)*ratio(rest.Received, sampleRest.Received), r.Setup.Received),
 		Executed: perJob(float64(r.Executed-r.Setup.Received)*ratio(rest.Executed, sampleRest.Executed), r.Setup.Received),
-		BytesIn:  bytes(r.BytesIn, r.Setup.BytesIn, r.Contenders.BytesIn, "*1\r\n$4\r\nPING\r\n"),
-		BytesOut: bytes(r.BytesOut, r.Setup.BytesOut, r.Contenders.BytesOut, "+PONG\r\n"),
+		BytesIn:  bytes(r.BytesIn, r.Setup.BytesIn, r.Contenders.BytesIn, requestSizes),
+		BytesOut: bytes(r.BytesOut, r.Setup.BytesOut, r.Contenders.BytesOut, replySizes),
+		Watch:    perJob(float64(r.Watch())*ratio(watch, max(sampleWatch, 1)), 0),
 	}
 }
 
-// scaleBytes scales measured bytes by the ratio of two predictions: the second breakdown divided by
-// the first. It treats PINGs separately, because they are short and a small sample may have none.
-func scaleBytes(bytes, perPing int, from, to cost.Breakdown) float64 {
-	factor := ratio(to.Locking().Received, max(from.Locking().Received, 1))
-	return float64(bytes-perPing*from.Ping.Received)*factor + float64(perPing*to.Ping.Received)
+// fixedSizes are the bytes, in one direction, of the commands whose share of a sample can differ widely
+// from their share of the workload.
+type fixedSizes struct {
+	ping     int
+	switches int // a pair of CLIENT TRACKING commands
+}
+
+var (
+	requestSizes = fixedSizes{
+		ping: len(resp.AppendCommand(nil, "ping")),
+		switches: len(resp.AppendCommand(nil, "client", "tracking", "on")) +
+			len(resp.AppendCommand(nil, "client", "tracking", "on", "optin")),
+	}
+	replySizes = fixedSizes{ping: len("+PONG\r\n"), switches: 2 * len("+OK\r\n")}
+)
+
+func (s fixedSizes) of(b cost.Breakdown) int {
+	return s.ping*b.Ping.Received + s.switches*b.Tracking.Received/2
+}
+
+// scale scales measured bytes by the ratio of two predictions: the second breakdown divided by
+// the first. It treats the commands of fixed size separately.
+func (s fixedSizes) scale(bytes int, from, to cost.Breakdown) float64 {
+	factor := ratio(to.Locking().Plus(to.Read).Received, max(from.Locking().Plus(from.Read).Received, 1))
+	return float64(bytes-s.of(from))*factor + float64(s.of(to))
 }
 
 func ratio(a, b int) float64 { return float64(a) / float64(b) }
@@ -193,4 +232,6 @@ func (c *Config) Method(sample Spec) string {
 }
 
 // Reduced reports whether [Config.SteadyState] must scale the sample's result.
-func (c *Config) Reduced(sample Spec) bool { return sample != c.steady() }
+func (c *Config) Reduced(sample Spec) bool {
+	return sample != c.steady() || sample.Predict(1).Holders != c.endless().Predict(1).Holders
+}

@@ -77,6 +77,11 @@ func (s Spec) pings() int {
 	return int((s.span()-firstPing)/s.Ping) + 1
 }
 
+// pingsBefore returns how often each host has called Ping before the given time.
+func (s Spec) pingsBefore(at time.Duration) int {
+	return min(int((at-firstPing+s.Ping-1)/s.Ping), s.pings())
+}
+
 // pingTime returns the time of a host's call of Ping, counting the calls from 0.
 func (s Spec) pingTime(call int) time.Duration { return firstPing + time.Duration(call)*s.Ping }
 

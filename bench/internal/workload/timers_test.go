@@ -15,6 +15,8 @@ func TestTheCommandsOfTicksAndPingsArePredicted(t *testing.T) {
 		"ticks during a run":          "-job 90s -rate 1/5m -tick 1m -contenders skip -hosts 3",
 		"ticks from cron":             "-job 90s -rate 2/10m -tick 1m -contenders skip -short-lived",
 		"ticks and Ping with fencing": "-job 1s -rate 1/5m -tick 10s -contenders skip -ping 7s -fencing",
+		"fenced Ping during runs":     "-job 45s -rate 2/5m -tick 1m -contenders skip -ping 7s -fencing",
+		"fenced Ping during locks":    "-job 45s -rate 3/m -ping 13s -fencing",
 		"Ping between locks":          "-job 25s -rate 1/m -ping 10s -hosts 3",
 		"Ping prevents idleness":      "-job 25s -rate 1/m -ping 4s",
 		"waiters":                     "-job 45s -rate 2/5m -tick 1m -hosts 3 -ping 30s",

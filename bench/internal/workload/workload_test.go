@@ -34,9 +34,9 @@ func TestTheNodeListMayBeWrittenAsForTheRedlockCommand(t *testing.T) {
 
 func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
 	for args, perNode := range map[string]float64{
-		"":                               2,
-		"-short-lived":                   2 + 6,
-		"-contended 1% -contenders skip": 2 + 0.01*2, // scaled from a sample with 10% contention
+		"":                               2 + 3,
+		"-short-lived":                   2 + 3 + 6,
+		"-contended 1% -contenders skip": 2 + 3 + 0.01*2, // scaled from a sample with 10% contention
 	} {
 		c := configure(t, "-masters 3 -job 1s -rate 10000/s "+args)
 		sample := c.Sample(true)
@@ -45,11 +45,39 @@ func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
 		predicted, measured := c.SteadyState(sample, 3, result)
 		assert.InDelta(t, 3*perNode, predicted.Received, 1e-9, args)
 		assert.InDelta(t, 3*perNode, measured.Received, 1e-9, args)
+		assert.InDelta(t, 3*3, measured.Watch, 1e-9, args)
 		assert.InDelta(t, predicted.Executed, measured.Executed, 1e-9, args)
 
 		result.Received++
 		_, more := c.SteadyState(sample, 3, result)
 		assert.Greater(t, more.Received, measured.Received, "scaling must not hide a difference")
+	}
+}
+
+// The difference between two long runs has neither the start nor the end of the series.
+func TestSteadyStateIsWhatFurtherJobsAddToALongRun(t *testing.T) {
+	for _, args := range []string{
+		"-job 1s -rate 20/s",
+		"-job 2500ms -ttl 3s -rate 1/700ms -fencing",
+		"-job 1s -ttl 300ms -rate 1/130ms",
+	} {
+		c := configure(t, "-masters 1 "+args)
+		run := func(jobs int) (workload.Spec, workload.Result) {
+			sample := c.Sample(true)
+			sample.Jobs = jobs
+			result, err := workload.Simulate(t.Context(), sample, 1)
+			require.NoError(t, err, args)
+			return sample, result
+		}
+		_, long := run(30)
+		_, longer := run(40)
+
+		sample, short := run(5)
+		_, perJob := c.SteadyState(sample, 1, short)
+		assert.True(t, c.Reduced(sample), args)
+		assert.InDelta(t, longer.Received-long.Received, 10*perJob.Received, 1e-9, args)
+		assert.InDelta(t, longer.Watch()-long.Watch(), 10*perJob.Watch, 1e-9, args)
+		assert.InEpsilon(t, longer.BytesIn-long.BytesIn, 10*perJob.BytesIn, 0.02, args)
 	}
 }
 
