@@ -17,12 +17,12 @@ var charts = []chart{
 	{
 		section: "commands", columns: "N", rows: "what", to: "total",
 		title: "Commands per lock, by node count",
-		about: "Commands received, summed over all nodes.",
+		about: "Commands received, summed over all nodes, without the watch of a long hold.",
 	},
 	{
 		section: "commands-lone", columns: "N", rows: "what", to: "total",
 		title: "Commands for a lone job and for a wait, by node count",
-		about: "Commands received, including PINGs, summed over all nodes. Measured in simulated time.",
+		about: "Commands received, including PINGs and the watch, summed over all nodes. Measured in simulated time.",
 	},
 	{
 		section: "workload-total", columns: "commands", rows: "N", to: "measured/s",

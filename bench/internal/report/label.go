@@ -21,7 +21,6 @@ var labels = map[string]string{
 	"lock, no contention": "acquire and release",
 	"job of 60 s":         "60 s job, 5 extensions",
 	"hold of 300 ms":      "300 ms hold",
-	"with watch":          "total with watch",
 	"release, undo":       "release or rollback",
 	"one node":            "per node",
 	"commands:total":      "measured total",

@@ -121,7 +121,7 @@ func (r *workloadRun) check(row *workloadRow) {
 		}
 		return s
 	}
-	want := r.expected(row)
+	want := r.Workload.Expected(r.sample, row.nodes, row.Result).Total()
 	received, executed := total("received", row.Received, want.Received), total("executed", row.Executed, want.Executed)
 	r.Add(received)
 	switch {
@@ -134,6 +134,9 @@ func (r *workloadRun) check(row *workloadRow) {
 	default:
 		r.Add(executed)
 	}
+	if r.Workload.HasRandomOrder(r.sample) {
+		r.checkSwitches(row)
+	}
 	if !received.Met() && r.Workload.RealTime {
 		r.note("For -masters %d, jobs started or ended up to %v late. The prediction assumes no latency. A delay can "+
 			"add or remove an extension, a watch or a PING, and a very short job can end before its client reaches every node.",
@@ -144,27 +147,13 @@ func (r *workloadRun) check(row *workloadRow) {
 	}
 }
 
-// expected returns the commands that the row's run must have sent, apart from logins.
-//
-// If jobs overlap on one client, the order of their requests decides the number of CLIENT TRACKING
-// commands, and in real time any delay can change that order. That number is then checked against a
-// limit of its own, and the totals must be exact for the measured number.
-func (r *workloadRun) expected(row *workloadRow) cost.Count {
-	p := r.sample.Predict(row.nodes)
-	overlaps := r.sample.Jobs > 1 && !r.sample.ShortLived && r.sample.Job(1).Start < r.sample.Job(0).End
-	if !r.Workload.RealTime || !overlaps || !r.sample.IsWatched() {
-		return p.Total()
-	}
-
-	switches := row.Commands[workload.TrackingCommand]
-	s := row.sample("received", "CLIENT TRACKING", report.Number, float64(switches))
+// checkSwitches compares the number of CLIENT TRACKING commands with its limit for any order of requests.
+func (r *workloadRun) checkSwitches(row *workloadRow) {
+	s := row.sample("received", workload.TrackingCommand, report.Number, float64(row.Commands[workload.TrackingCommand]))
 	s.Want = report.Max(float64(r.sample.MaxSwitches() * row.nodes))
 	r.Add(s)
 	r.note("For -masters %d, the predicted totals use the measured number of CLIENT TRACKING commands, "+
 		"which depends on the order of the requests of overlapping jobs.", row.nodes)
-
-	p.Holders.Tracking = cost.Count{Received: switches, Executed: switches}
-	return p.Total()
 }
 
 // scaledSection starts a section whose figures are scaled from the sample to the whole workload.

@@ -120,6 +120,23 @@ func (c *Config) commands(w Spec) (sum int) {
 	return sum
 }
 
+// HasRandomOrder reports whether the sample's watched jobs overlap on one client in real time. Any delay
+// can then change the order of their requests, which decides the number of CLIENT TRACKING commands.
+func (c *Config) HasRandomOrder(sample Spec) bool {
+	overlaps := sample.Jobs > 1 && sample.Job(1).Start < sample.Job(0).End
+	return c.RealTime && overlaps && !sample.ShortLived && sample.IsWatched()
+}
+
+// Expected returns the prediction for a run of the sample. If the order of its requests was random, the
+// prediction takes the number of CLIENT TRACKING commands from the result.
+func (c *Config) Expected(sample Spec, nodes int, r Result) cost.Prediction {
+	p := sample.Predict(nodes)
+	if c.HasRandomOrder(sample) {
+		p.Holders.Tracking = tracking.Times(r.Commands[TrackingCommand])
+	}
+	return p
+}
+
 // PerJob is the mean cost of a job and its contenders, summed over all nodes.
 type PerJob struct {
 	Received, Executed, BytesIn, BytesOut float64
@@ -131,15 +148,15 @@ type PerJob struct {
 // which is 1 unless [Config.Reduced] reports true. Bytes are not predicted.
 func (c *Config) SteadyState(sample Spec, nodes int, r Result) (predicted, measured PerJob) {
 	w := c.endless()
-	setup, rest := split(w, nodes)
-	sampleSetup, sampleRest := split(sample, nodes)
+	from, to := c.Expected(sample, nodes, r), w.Predict(nodes)
+	setup, rest := split(w, nodes, to)
+	sampleSetup, sampleRest := split(sample, nodes, from)
 	if !w.ShortLived {
 		setup = 0
 	}
 	perJob := func(outsideSetup float64, inSetup int) float64 {
 		return (outsideSetup + float64(inSetup)*ratio(setup, sampleSetup)) / float64(w.Jobs)
 	}
-	from, to := sample.Predict(nodes), w.Predict(nodes)
 	bytes := func(total, inSetup, contenders int, sizes fixedSizes) float64 {
 		return perJob(sizes.scale(total-inSetup-contenders, from.Holders, to.Holders)+
 			sizes.scale(contenders, from.Contenders, to.Contenders), inSetup)
@@ -189,10 +206,10 @@ func (s fixedSizes) scale(bytes int, from, to cost.Breakdown) float64 {
 
 func ratio(a, b int) float64 { return float64(a) / float64(b) }
 
-// split divides the prediction for w into the commands of [Result].Setup and all others.
-func split(w Spec, nodes int) (setup int, rest cost.Count) {
+// split divides p, the prediction for w, into the commands of [Result].Setup and all others.
+func split(w Spec, nodes int, p cost.Prediction) (setup int, rest cost.Count) {
 	handshakes := w.holding().Handshake.Times(nodes * w.allClients())
-	return handshakes.Received, w.Predict(nodes).Total().Minus(handshakes)
+	return handshakes.Received, p.Total().Minus(handshakes)
 }
 
 // Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".

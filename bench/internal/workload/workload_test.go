@@ -81,6 +81,19 @@ func TestSteadyStateIsWhatFurtherJobsAddToALongRun(t *testing.T) {
 	}
 }
 
+func TestOnlyOverlappingJobsInRealTimeMayDifferInTheirTrackingCommands(t *testing.T) {
+	result := workload.Result{Commands: map[string]int{workload.TrackingCommand: 14}}
+	for args, want := range map[string]int{
+		"-rate 100/s -realtime":              14,
+		"-rate 100/s":                        2, // all ten jobs are watched before the first ends
+		"-rate 100/s -realtime -short-lived": 20,
+		"-rate 1/2s -realtime":               20,
+	} {
+		c := configure(t, "-masters 1 -job 1s "+args)
+		assert.Equal(t, want, c.Expected(c.Sample(true), 1, result).Holders.Tracking.Received, args)
+	}
+}
+
 func TestBytesScaledFromOneContendedJobMatchAFullSample(t *testing.T) {
 	perJob := func(args string) workload.PerJob {
 		// The job is so short that it ends before the first poll, whose time is random.
