@@ -18,7 +18,7 @@ var contentionColumns = []string{"locks/s", "commands a lock and node", "longest
 // terminalColumns lists the quantities that the terminal shows for sections with large
 // tables. An empty list omits the section. The report always has every quantity.
 var terminalColumns = map[string][]string{
-	"commands":             {"acquire", "extend", "release, undo", "total", "watch", "with watch", "executed"},
+	"commands":             {"acquire", "extend", "release, undo", "total", "watch", "with watch", "one node", "executed"},
 	"throughput":           {"pairs/s", "p50", "p99", "processor a pair", "failed"},
 	"ratios":               {},
 	"rtt":                  {"pairs/s", "p50", "p99", "failed, total"},

@@ -27,7 +27,7 @@ var Commands = Scenario{
 		"The job runs for 60 s on a simulated clock and extends its 30 s TTL every 10 s.",
 	Run: func(ctx context.Context, e *Env) error {
 		e.note("Totals are the commands received from a busy client, which needs no handshake or PING.")
-		e.note("The columns before the watch are Redlock's own commands, and the columns after it include the watch.")
+		e.note("The totals and the counts per node are Redlock's own commands. MONITOR and executed commands include the watch.")
 		e.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
 		for _, n := range NodeCounts {
 			if err := e.measureCommands(ctx, n); err != nil {
@@ -94,11 +94,11 @@ func (e *Env) addCounts(n int, what string, locks int, predicted cost.Breakdown,
 	sample("extend", predicted.Extend.Received, t.extended)
 	sample("release, undo", predicted.Release.Received, t.released)
 	sample("total", predicted.Locking().Received, t.acquired+t.extended+t.released)
-	sample("one node", predicted.Locking().Received/n, t.nodes...)
 
 	all := predicted.Locking().Plus(predicted.Watch())
 	sample("watch", predicted.Watch().Received, t.watched)
 	sample("with watch", all.Received, t.acquired+t.extended+t.released+t.watched)
+	sample("one node", predicted.Locking().Received/n, t.nodes...)
 	sample("sent", all.Received, t.sent)
 	sample("executed", all.Executed, t.executed)
 }
