@@ -24,6 +24,8 @@ type Cluster struct {
 	clocks *cluster.ClientClocks
 	events *eventQueue // scheduled network events
 
+	refusesTracking bool // the servers report no changes to keys
+
 	mu           sync.Mutex   // guards the fields below, and the state of servers and links
 	network      plan.Network // Plan.Network; HealNetwork clears its faults
 	servers      []*server

@@ -11,10 +11,14 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// RunWithoutDisconnects is like Run, but no client is told that a connection has ended, as with custom
-// nodes. It sets none of the backend's header fields.
-func RunWithoutDisconnects(t *testing.T, p *plan.Plan, seed uint64) *history.History {
-	return run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) { return unreported{New(s)}, nil })
+// RunWithoutReports is like Run, but no client is told that a connection has ended or a key has changed, as
+// with custom nodes. It sets none of the backend's header fields.
+func RunWithoutReports(t *testing.T, p *plan.Plan, seed uint64) *history.History {
+	return run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) {
+		c := New(s)
+		c.refusesTracking = true
+		return unreported{c}, nil
+	})
 }
 
 type unreported struct{ *Cluster }

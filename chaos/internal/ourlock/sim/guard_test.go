@@ -16,9 +16,9 @@ import (
 
 var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestGuardedPlansOverlapWithoutTheGuard runs for each random plan and cluster size")
 
-// The faults of these plans must break a lock that has no protection. A holder that is told of a restart
-// often repairs or ends its lock before a rival wins, and a waiter holds back after an outage. The test
-// therefore also turns those reports off, and uses Try calls, which have no grace.
+// The faults of these plans must break a lock that has no protection. A holder that is told of a restart or
+// a lost key often repairs or ends its lock before a rival wins, and a waiter holds back after an outage. The
+// test therefore also turns those reports off, and uses Try calls, which have no grace.
 func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 	if testing.Short() || race.Enabled {
 		t.Skip("a long simulation, which .ci/soak runs without -short and the race detector")
@@ -45,7 +45,7 @@ func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 				p.RestartGuard, p.LossGuard = 0, 0
 				p.Traffic.Try = 1
 				var h *history.History
-				t.Run(fmt.Sprintf("%s/nodes=%d/seed=%d", p.Name, nodes, seed), func(t *testing.T) { h = sim.RunWithoutDisconnects(t, &p, seed) })
+				t.Run(fmt.Sprintf("%s/nodes=%d/seed=%d", p.Name, nodes, seed), func(t *testing.T) { h = sim.RunWithoutReports(t, &p, seed) })
 				found := check.Overlaps(h).Count
 				schedules, overlaps = schedules+min(found, 1), overlaps+found
 			}

@@ -62,9 +62,13 @@ type connection struct {
 	latest        time.Duration // true time of the latest request, or of the connection's creation
 	dropsRequests bool          // all further requests are lost
 	dropsReplies  bool          // all further replies are lost
+
+	watched map[string]*watchedKey // by key; see tracking.go
 }
 
-func (c *Cluster) newConnection() *connection { return &connection{sim: c, latest: c.Log.Now()} }
+func (c *Cluster) newConnection() *connection {
+	return &connection{sim: c, latest: c.Log.Now(), watched: map[string]*watchedKey{}}
+}
 
 type queued struct {
 	*node.Request
@@ -147,13 +151,17 @@ func (l *link) Send(r *node.Request) {
 		refused = errRefused
 		l.server.recordEffectLocked(l.server.down)
 	default:
-		l.queue = append(l.queue, queued{r, l.sim.Log.Now(), l.sim.dice.ForText(r.Value)})
-		l.flushLocked()
+		l.queueLocked(r)
 	}
 	l.sim.mu.Unlock()
 	if refused != nil && r.Begin() {
 		r.Answer(node.Answer{Vote: node.VoteNotSent, Err: refused})
 	}
+}
+
+func (l *link) queueLocked(r *node.Request) {
+	l.queue = append(l.queue, queued{r, l.sim.Log.Now(), l.sim.dice.ForText(r.Value)})
+	l.flushLocked()
 }
 
 // flushLocked schedules the sending of the queue, unless a reply is outstanding. All of the
@@ -235,7 +243,9 @@ func (l *link) endConn(conn *connection, err error) {
 	l.sim.mu.Unlock()
 	l.breakWith(err)
 	for _, w := range queue {
-		l.Send(w.Request)
+		if _, isRead := w.To.(trackingRead); !isRead { // a read belongs to its connection
+			l.Send(w.Request)
+		}
 	}
 }
 

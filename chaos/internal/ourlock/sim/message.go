@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/internal/redis/tracking"
 	"github.com/quorumlock/redlock/internal/testbed/proxy"
 	"github.com/quorumlock/redlock/internal/testbed/seeded"
 	"github.com/quorumlock/redlock/node"
@@ -29,6 +30,9 @@ type message struct {
 	waits  int           // number of endWaitLocked calls; only the latest timer takes effect
 	isNext bool          // the OpQueue's answer had Answer.Next set
 
+	watch    tracking.Watch // the watch that the request may start, or that the report ends
+	isReport bool           // the message reports a change to a watched key, and is no reply
+
 	twice bool          // the network duplicates the request
 	fault *rule         // the request fault that applies to the message, or nil
 	idle  time.Duration // how long the connection was idle before this message
@@ -50,6 +54,9 @@ func (l *link) sendLocked(r *node.Request) {
 		link: l, request: r, conn: l.conn,
 		command: *r.Command,
 		dice:    l.sim.dice.For(uint64(l.client), uint64(l.server.number), uint64(r.Op), uint64(l.sent[kind])).ForText(r.Value),
+	}
+	if !l.sim.refusesTracking {
+		m.watch, _ = tracking.WatchOf(r)
 	}
 	if r.Op == node.OpQueue {
 		m.sub = l.subscribeLocked()
@@ -115,7 +122,7 @@ func (m *message) copyLocked(transit time.Duration) {
 func (m *message) applyNetworkFaultsLocked(transit time.Duration) {
 	e := m.networkLocked(proxy.ToServer)
 	switch {
-	case e.lost || m.conn.dropsRequests:
+	case e.lostTo != nil || m.conn.dropsRequests:
 		m.conn.dropsRequests = true
 	case e.hold != nil:
 		e.hold.held = append(e.hold.held, func() { m.applyNetworkFaultsLocked(transit) })
@@ -212,9 +219,12 @@ func (m *message) arriveLocked(isCopy bool) (lost bool) {
 	return false
 }
 
-// executeLocked has the server execute the command, and sends its reply.
+// executeLocked has the server execute the command, and sends its reply and the reports that it causes.
 func (m *message) executeLocked(isCopy bool) {
 	l, s := m.link, m.link.server
+	s.reportChangesLocked() // a key may have expired just now
+	defer s.reportChangesLocked()
+
 	var answer node.Answer
 	if m.kind() == proxy.ErrorReply { // the error replaces the execution
 		s.recordEffectLocked(m.fault.name)
@@ -225,6 +235,7 @@ func (m *message) executeLocked(isCopy bool) {
 	if isCopy {
 		return
 	}
+	m.updateWatchLocked(answer)
 	m.answer = l.withUptimeLocked(answer)
 	if l.conn != m.conn || m.diceFor("mute").Chance(l.sim.network.DropReply) {
 		return
@@ -247,7 +258,11 @@ func (m *message) executeLocked(isCopy bool) {
 func (m *message) returnLocked() {
 	e := m.networkLocked(proxy.ToClient)
 	switch {
-	case e.lost || m.conn.dropsReplies:
+	case e.lostTo != nil && m.isReport:
+		// No timeout ends the connection for a missing report, so TCP retransmits it after the fault.
+		e.lostTo.held = append(e.lostTo.held, m.returnLocked)
+		return
+	case e.lostTo != nil || m.conn.dropsReplies:
 		m.conn.dropsReplies = true
 		return
 	case e.hold != nil:
@@ -261,7 +276,7 @@ func (m *message) returnLocked() {
 	m.link.sim.events.after(m.conn.toClient-now, m.reply)
 }
 
-// reply delivers the reply or notification to the client.
+// reply delivers the reply, notification or report to the client.
 func (m *message) reply() {
 	l := m.link
 	l.sim.mu.Lock()
@@ -273,6 +288,12 @@ func (m *message) reply() {
 		}
 		return
 	}
+	if m.isReport {
+		l.sim.mu.Unlock()
+		m.watch.Report()
+		return
+	}
+
 	l.broken = false
 	if i := slices.Index(l.inFlight, m); i >= 0 {
 		l.inFlight = append(l.inFlight[:i:i], l.inFlight[i+1:]...)

@@ -79,9 +79,9 @@ func (d *delay) recordEffectLocked(s *server, took time.Duration) {
 
 // An effect is the combined result of the network faults for one message.
 type effect struct {
-	lost bool
-	late delay
-	hold *rule // the rule that holds the message back until the rule ends, or nil
+	lostTo *rule // the rule that drops the message, or nil
+	late   delay
+	hold   *rule // the rule that holds the message back until the rule ends, or nil
 }
 
 // networkLocked returns the effect of the active network faults on the message, in the given
@@ -96,7 +96,7 @@ func (m *message) networkLocked(to proxy.Direction) (e effect) {
 		case r.Kind == proxy.Latency:
 			e.late.addLocked(m, r)
 		case r.Kind == proxy.Blackhole, r.Kind == proxy.Forget && to == proxy.ToServer && m.idle >= r.Min:
-			e.lost = true
+			e.lostTo = r
 			s.recordEffectLocked(r.name)
 		case r.Kind == proxy.Hold:
 			e.hold = r

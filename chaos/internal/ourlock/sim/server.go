@@ -149,7 +149,8 @@ func (s *server) until(ttl time.Duration) time.Duration {
 }
 
 // recordExpiries records the current expiry of every key after a change of the server's clock or
-// data. Keys expire lazily, so the backward jump of a clock strobe can revive an expired key.
+// data, and reports the watched keys that are gone. Keys expire lazily, so the backward jump of a
+// clock strobe can revive an expired key.
 func (s *server) recordExpiries(fault string) {
 	s.sim.mu.Lock()
 	defer s.sim.mu.Unlock()
@@ -164,6 +165,7 @@ func (s *server) recordExpiries(fault string) {
 			delete(s.kept, key)
 		}
 	}
+	s.reviewWatchesLocked()
 }
 
 // recordEffectLocked records a Seen event the first time that an injected fault takes effect.

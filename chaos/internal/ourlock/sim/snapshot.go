@@ -31,6 +31,18 @@ type storedKey struct {
 
 const noExpiry = -1
 
+// stateOf returns the server's key, or false if the key does not exist.
+func (s *server) stateOf(key string) (storedKey, bool) {
+	switch value, left, ok := s.store.Get(key); {
+	case !ok:
+		return storedKey{}, false
+	case left < 0:
+		return storedKey{key, value, noExpiry}, true
+	default:
+		return storedKey{key, value, milliseconds{s.clock}.Now() + left}, true
+	}
+}
+
 // A counter identifies a fencing counter; see [node.Command].
 type counter struct {
 	fences string
@@ -56,13 +68,10 @@ func (s *server) snapshotLocked() {
 	if h == nil {
 		return
 	}
-	state, now := snapshot{at: s.sim.Log.Now()}, milliseconds{s.clock}.Now()
+	state := snapshot{at: s.sim.Log.Now()}
 	for _, key := range h.keys {
-		switch value, left, ok := s.store.Get(key); {
-		case ok && left < 0:
-			state.keys = append(state.keys, storedKey{key, value, noExpiry})
-		case ok:
-			state.keys = append(state.keys, storedKey{key, value, now + left})
+		if stored, ok := s.stateOf(key); ok {
+			state.keys = append(state.keys, stored)
 		}
 	}
 	for _, c := range h.counters {

@@ -210,7 +210,7 @@ func (l *link) hangUpLocked(e *subscription, dice seeded.Dice) {
 	case l.server.down != "":
 		then()
 		return
-	case met.lost || met.hold != nil:
+	case met.lostTo != nil || met.hold != nil:
 		transit, then = 200*time.Millisecond, func() { l.hangUpLocked(e, dice.For(1)) }
 	}
 	l.sim.events.after(transit, func() { l.sim.change(then) })
