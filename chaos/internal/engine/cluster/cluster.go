@@ -49,7 +49,7 @@ type Setup struct {
 	Log       *history.Recorder
 	Simulated bool // the cluster runs in a testing/synctest bubble
 	Apart     bool // every client runs in its own process
-	Plain     bool // no node uses TLS or RESP3, which other clients may not support
+	Plain     bool // no node uses TLS, which other clients may not support, or a fixed RESP version
 
 	Trace *redlock.Trace // hooks for the clients in this process; may be nil
 

@@ -16,7 +16,7 @@ import (
 // NewProcess returns a cluster of server processes, which are killed and paused with signals. Clock
 // faults need a C compiler. Binaries are assigned to nodes round-robin, and the default is
 // redis-server. Unless s.Plain is set, the clients use TLS with node 2, if its binary supports TLS,
-// and RESP3 with node 3.
+// and RESP2 with node 3, which therefore reports no changes to keys.
 func NewProcess(s Setup, binaries []string) (Cluster, error) {
 	var servers []server
 	for i := range s.Plan.Nodes {
@@ -32,7 +32,7 @@ func NewProcess(s Setup, binaries []string) (Cluster, error) {
 			return nil, errors.Join(err, closeAll(servers))
 		}
 		if i == 2 && !s.Plain {
-			n.protocol = 3
+			n.protocol = 2
 		}
 		servers = append(servers, n)
 	}

@@ -32,12 +32,12 @@ func TestProcessBackendClientsUseTLSAndBothProtocols(t *testing.T) {
 		s := s.(*processServer)
 		list, err := s.Do("CLIENT", "LIST")
 		require.NoError(t, err)
-		protocol, addr := " resp=2\n", s.Addr()
+		protocol, addr := " resp=3\n", s.Addr()
 		switch i {
 		case 1:
 			addr = s.SecureAddr()
 		case 2:
-			protocol = " resp=3\n"
+			protocol = " resp=2\n"
 		}
 		require.Contains(t, list, protocol)
 		_, port, err := net.SplitHostPort(addr)

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/redis/tracking"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -59,6 +60,13 @@ func (n pausingNode) Send(r *node.Request) {
 	n.Node.Send(r)
 	if isHandoff && n.pause.completesQuorum(value) {
 		n.pause.gate.pass()
+	}
+}
+
+// Track implements [tracking.Tracker].
+func (n pausingNode) Track(key, value string, w tracking.Watch) {
+	if tracker, ok := n.Node.(tracking.Tracker); ok {
+		tracker.Track(key, value, w)
 	}
 }
 
