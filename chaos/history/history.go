@@ -112,6 +112,10 @@ type Header struct {
 	Confirms bool          `json:"confirms,omitempty"`
 	MinGrace time.Duration `json:"min_grace,omitempty"`
 
+	// Tracks means that a holder confirms its lock when a node reports a change to its key. It is false in
+	// the histories of releases without that rule.
+	Tracks bool `json:"tracks,omitempty"`
+
 	// LateBy is how long after the end of a fault a request that it delayed may arrive.
 	LateBy time.Duration `json:"late_by,omitempty"`
 

@@ -24,7 +24,7 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 		"-plan nonsense":            "is unknown, see -list",
 		"-faults kill,clock-skew":   "try clock-rate; a -scenario file can inject clock-jump and clock-strobe",
 		"-faults kill,nonsense":     `"nonsense" is unknown`,
-		"-faults flush":             "not part of the default run; plans that use it: guarded-flush, losses, tickets-sets-losses, both-guards, early-attempts, crowd-trouble, slack, taught, flush-majority",
+		"-faults flush":             "not part of the default run; plans that use it: guarded-flush, losses, tickets-sets-losses, both-guards, early-attempts, crowd-trouble, slack, reported-losses, taught, flush-majority",
 		"-faults kill,clock-strobe": "plans that use it: guarded-strobe, losses, tickets-sets-losses, both-guards, early-attempts, clock-strobe",
 		"-faults cut":               "-faults: cut: not possible on this backend",
 		"-plan calm -matrix":        "mutually exclusive",

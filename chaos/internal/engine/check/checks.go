@@ -89,7 +89,7 @@ func (x *index) checkAll(s *Stats) {
 	x.record("keep-alive", assumed, x.renewals(), keptAlive)
 	x.record("renewal interval", assumed, x.upkeep(), keptAlive)
 	x.record("key repair", assumed, x.heals(), need{s.Work.Heals > 0 || x.Quick && x.has(history.Missing, "").met, "no repair was due"})
-	x.record("confirmation", assumed, x.confirms())
+	x.record("confirmation", always, x.confirms())
 	x.record("grace", assumed, x.graces())
 	x.record("node reuse", assumed, x.absences(), grants)
 	x.record("false outages", assumed, x.outages(), calls)

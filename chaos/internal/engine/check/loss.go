@@ -14,7 +14,8 @@ import (
 //   - a lock that still counted as held less than StopMargin before its expiry;
 //   - an extension that moved the expiry earlier;
 //   - if Header.Watched is set, a lock that was reported lost more than StopMargin (a tenth of the
-//     TTL) before its expiry, although a quorum of nodes had kept the key for NodeTimeout.
+//     TTL) before its expiry, although a quorum of nodes had kept the key for NodeTimeout. A repaired
+//     key counts only if a quorum of other keys has been reachable since the repair.
 //
 // A lock is exempt if its client was paused or had a clock fault between the acquire call and the
 // end of the lock: a paused client notices late, and a clock fault moves the expiry.
@@ -47,7 +48,7 @@ func (x *index) losses() Findings {
 			add(b, fmt.Sprintf("expired %v earlier after an extension", b.MovedBack))
 		case b.Ended == history.Lost && x.Watched && b.To < b.Until-x.margin():
 			kept := 0
-			for _, k := range x.keysByToken()[b.Token] {
+			for _, k := range x.provenKeys(b, b.To) {
 				if k.From <= b.To-x.Timeout-time.Millisecond && k.To > b.To {
 					kept++
 				}

@@ -11,7 +11,8 @@ import (
 //   - a lock that was extended more often, or for longer, than its client allowed;
 //   - a lock without such a limit that was lost although the network was reliable, and during the
 //     preceding TTL either no node had a fault, or a quorum without faults had the key. TTLs below
-//     three times NodeTimeout are excluded, because a few slow replies use them up.
+//     three times NodeTimeout are excluded, because a few slow replies use them up. Repaired
+//     keys count as in [Losses].
 //
 // A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
 func Renewals(h *history.History) Findings { return newIndex(h).renewals() }
@@ -72,7 +73,7 @@ func (x *index) extendable() func(lost *history.Event) bool {
 		}
 
 		healthy, voters := healthyNodes(lost.Client, lastTTL), 0
-		for _, k := range x.keysByToken()[lost.Token] {
+		for _, k := range x.provenKeys(b, lost.At) {
 			if k.From <= max(b.From, lastTTL.From) && k.To >= lost.At && slices.Contains(healthy, k.Node) {
 				voters++
 			}

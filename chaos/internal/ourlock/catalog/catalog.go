@@ -70,6 +70,7 @@ var All = []Maker{
 	{"long-hang", longHang},
 	{"in-turns", inTurns},
 	{"slack", slack},
+	{"reported-losses", reportedLosses},
 	{"wall-clocks", wallClocks},
 	{"right-clocks", rightClocks},
 	{"taught", taught},

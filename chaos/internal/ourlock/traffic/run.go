@@ -229,7 +229,7 @@ func (r *run) header() history.Header {
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
 		LossWindow: r.Plan.LossWindow(), MinDelay: r.Plan.MinDelay(),
 		MinTTL: r.Plan.MinTTL(), LossGuard: r.Plan.LossGuard, Fencing: r.Plan.Fencing,
-		Confirms: true, MinGrace: r.Plan.MinGrace(), Servers: cluster.Servers(r.cluster, r.Plan.Nodes),
+		Confirms: true, Tracks: true, MinGrace: r.Plan.MinGrace(), Servers: cluster.Servers(r.cluster, r.Plan.Nodes),
 		Lossy: r.Plan.Network.DropRequest+r.Plan.Network.Delayed > 0.25,
 	}
 }
