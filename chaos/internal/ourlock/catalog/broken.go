@@ -43,12 +43,16 @@ func clockJump(seed uint64, nodes int) plan.Plan {
 	return p
 }
 
+// untrackedHolds end before the holder has its key tracked, at 250 ms. After that, a holder usually learns of
+// a loss before a rival acquires the lock.
+var untrackedHolds = plan.Span{Min: 200 * time.Millisecond, Max: 240 * time.Millisecond}
+
 func flushMajority(seed uint64, nodes int) plan.Plan {
 	p := base("flush-majority", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A2"
 	p.About = "a majority of nodes loses its keys at once (FLUSHALL, eviction, failover to replicas)"
-	p.Expect = "two holders"
-	p.Traffic.Hold = plan.Span{Min: 300 * time.Millisecond, Max: 600 * time.Millisecond}
+	p.Expect = "two holders: a rival acquires the lock before the nodes track the holder's key"
+	p.Traffic.Hold, p.Traffic.Try = untrackedHolds, 1
 	repeat(&p, seed, 0, 450*time.Millisecond, func(d seeded.Dice) plan.Step { return plan.Step{Fault: plan.Flush, Nodes: majority(&p, d)} })
 	return p
 }
@@ -56,11 +60,12 @@ func flushMajority(seed uint64, nodes int) plan.Plan {
 func clockFast(seed uint64, nodes int) plan.Plan {
 	p := base("clock-fast", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A1"
-	p.About = "the clocks of a majority of nodes run three times too fast"
-	p.Expect = "two holders: keys expire after a third of their TTL"
-	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = plan.Span{Min: 400 * time.Millisecond, Max: 700 * time.Millisecond}, 0, 0
+	p.About = "the clocks of a majority of nodes run ten times too fast"
+	p.Expect = "two holders: keys expire after a tenth of their TTL, before the nodes track them"
+	p.Traffic.Hold, p.Traffic.Try = untrackedHolds, 1
+	p.Traffic.KeepAlive, p.Traffic.Extend = 0, 0
 	repeat(&p, seed, 2*time.Second, 100*time.Millisecond, func(d seeded.Dice) plan.Step {
-		return plan.Step{Fault: plan.ClockRate, Nodes: majority(&p, d), Rate: 3}
+		return plan.Step{Fault: plan.ClockRate, Nodes: majority(&p, d), Rate: 10}
 	})
 	return p
 }
@@ -68,12 +73,12 @@ func clockFast(seed uint64, nodes int) plan.Plan {
 func clientSlow(_ uint64, nodes int) plan.Plan {
 	p := base("client-slow", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A1"
-	p.About = "a client's clock runs three times too slow"
-	p.Expect = "two holders: the client considers its lock valid for three times too long"
+	p.About = "a client's clock runs ten times too slow"
+	p.Expect = "two holders: the client considers its lock valid for too long, and is too late to have its key tracked"
 	p.Clients, p.Length, p.Floors.Faults = 2, 10*time.Second, 1
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = plan.Span{Min: 1200 * time.Millisecond, Max: 2 * time.Second}, 0, 0
 	p.Traffic.Patience = plan.Span{Min: 3 * time.Second, Max: 5 * time.Second}
-	p.Steps = []plan.Step{{Fault: plan.ClientClockRate, At: 100 * time.Millisecond, For: p.Length - 200*time.Millisecond, Clients: []int{1}, Rate: 1.0 / 3}}
+	p.Steps = []plan.Step{{Fault: plan.ClientClockRate, At: 100 * time.Millisecond, For: p.Length - 200*time.Millisecond, Clients: []int{1}, Rate: 0.1}}
 	return p
 }
 
