@@ -43,10 +43,10 @@ var extensionMutants = []Mutant{
 		Name: "extension-shortens-the-key", Breaks: "an extension with a TTL below the remaining validity shortens the key's TTL, but not the lock's validity",
 		Edits: []Edit{
 			{
-				"internal/redis/redisnode/lua/extend.lua", "	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n	end\n",
-				"	if redis.call('PTTL', KEYS[1]) > tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n		return 2\n	end\n	redis.call('PEXPIRE', KEYS[1], ARGV[2])\n",
+				"internal/redis/redisnode/lua/extend.lua", "	local result = 2\n",
+				"	local result = 2\n	if redis.call('PTTL', KEYS[1]) > tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n		return 4\n	end\n",
 			},
-			acceptReply2,
+			acceptReply4,
 		},
 		Trials: onWire("shorter"), Killers: []string{check.CheckOverlap},
 	},

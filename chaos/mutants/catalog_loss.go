@@ -6,7 +6,7 @@ import "github.com/quorumlock/redlock/chaos/internal/engine/check"
 var lossMutants = []Mutant{
 	{
 		Name: "loss-timer-never-set", Breaks: "the holder is not notified when its lock ends",
-		Edits:  []Edit{{"Lock.start", "l.lease.LostAt-l.lease.Since", "hit(1000*time.Hour)"}},
+		Edits:  []Edit{{"Lock.start", "min(l.lease.LostAt, l.trackAt)-l.lease.Since", "hit(1000*time.Hour)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckLoss},
 	},
 	{
@@ -16,7 +16,7 @@ var lossMutants = []Mutant{
 	},
 	{
 		Name: "lost-with-a-quorum", Breaks: "a lock is reported lost although exactly a quorum of nodes still has its key",
-		Edits:  []Edit{{"Round.support", "r.no.Len()", "hit(r.no.Len()) - 1"}},
+		Edits:  []Edit{{"Round.support", "(r.no | r.token.unproven).Len()", "hit((r.no | r.token.unproven).Len()) - 1"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -2,10 +2,10 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/internal/engine/check"
 
-// acceptReply2 makes the client treat a script's reply 2 as success and mark the mutant as reached.
-// Lua cannot call hit, so a mutated script replies 2 instead.
-var acceptReply2 = Edit{
-	"redisnode.answerOfInteger", "case n == 1:", "case n == 1, n == 2 && scriptOf(c) != opPass && hit(true):",
+// acceptReply4 makes the client treat a script's reply 4 as success and mark the mutant as reached.
+// Lua cannot call hit, so a mutated script replies 4 instead.
+var acceptReply4 = Edit{
+	"redisnode.answerOfInteger", "case n == 1,", "case n == 4 && hit(true), n == 1,",
 }
 
 // Bugs in the deletes that Release sends, and in the result that it returns.
@@ -15,11 +15,10 @@ var releaseMutants = []Mutant{
 		Edits: []Edit{
 			{
 				"internal/redis/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
-				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 2\nend\nif found == ARGV[1] then\n",
+				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 4\nend\nif found == ARGV[1] then\n",
 			},
-			acceptReply2,
 			{"internal/redis/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
-			{"answerOfInteger", "case n == 3", "case n == 4 && hit(true):\n	return node.Answer{Vote: node.VoteYes}\ncase n == 3"},
+			acceptReply4,
 		},
 		Trials: onWire("calm"), Killers: []string{check.CheckOverlap},
 	},

@@ -20,11 +20,6 @@ var repairMutants = []Mutant{
 		Trials: byTest("TestARepairReportsALossOnlyIfTheKeyCannotHaveExpired"), Killers: []string{killTest},
 	},
 	{
-		Name: "outdated-denial", Breaks: "a denial from before a node's repair ends a lock that has always had a quorum",
-		Edits:  []Edit{{"Lock.extendOnNodes", "extension.MayBeOutdated()", "extension.MayBeOutdated() && hit(false)"}},
-		Trials: byTest("TestADenialFromBeforeARepairEndsNoLock"), Killers: []string{killTest},
-	},
-	{
 		Name: "early-repair-never", Breaks: "the winner of a contended start keeps a bare quorum until its first extension",
 		Edits:  []Edit{{"Client.onDoubted", "l.scheduleRepair(lease.FirstRepair)", "reached()"}},
 		Trials: byTestIn("tests/model", "TestModelWithSimultaneousStarts"), Killers: []string{killTest},

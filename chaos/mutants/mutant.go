@@ -102,7 +102,7 @@ func Catalog() []Mutant {
 	return slices.Concat(
 		quorumMutants, tokenMutants, validityMutants, optionsMutants, retryForMutants, contentionMutants,
 		retryMutants, graceMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
-		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
+		trackingMutants, lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
 		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
 		transferMutants, lockSetMutants, jobMutants, clusterMutants, failoverMutants, harnessMutants,
 	)

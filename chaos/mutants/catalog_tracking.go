@@ -1,0 +1,37 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/internal/engine/check"
+
+// Bugs in tracking, by which a node reports a change to a held key, and in the proof of a repair.
+var trackingMutants = []Mutant{
+	{
+		Name: "report-ignored", Breaks: "a holder ignores a report, so a flushed node stays empty until the next extension",
+		Edits:  []Edit{{"tracker.Changed", "t.env.Hooks.Changed(t.value)", "reached()"}},
+		Trials: simulated("reported-losses"), Killers: []string{check.CheckConfirm},
+	},
+	{
+		Name: "tracking-read-never", Breaks: "no read starts the tracking, so a key is not tracked until its first extension",
+		Edits:  []Edit{{"Key.Track", "t.state.MayHold() &^ t.doubted", "hit(nodeset.Mask(0))"}},
+		Trials: simulated("reported-losses"), Killers: []string{check.CheckConfirm},
+	},
+	{
+		Name: "echo-reported", Breaks: "the push that a renewal itself causes is reported, so each renewal costs a confirmation",
+		Edits:  []Edit{{"watches.invalidated", "key == w.echo", "key == w.echo && hit(false)"}},
+		Trials: byTest("TestWaitersAndRenewalsCauseNoConfirmation"), Killers: []string{killTest},
+	},
+	{
+		Name: "extension-trusts-repair", Breaks: "an unproven node does not count toward a loss in an extension, so a repair hides a rival",
+		Edits:  []Edit{{"Round.support", "(r.no | r.token.unproven).Len()", "hit(r.no.Len())"}},
+		Trials: byTest("TestAnExtensionAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
+	},
+	{
+		Name: "release-trusts-repair", Breaks: "an unproven node does not count toward a loss in a release, so a repair hides a rival",
+		Edits:  []Edit{{"Token.census", "!t.unproven.Has(i)", "(!t.unproven.Has(i) || hit(true))"}},
+		Trials: byTest("TestAReleaseAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
+	},
+	{
+		Name: "failure-proves-repair", Breaks: "a node that fails to answer counts toward the quorum that proves a repair",
+		Edits:  []Edit{{"Round.prove", "(r.yes&^t.unproven).Len()", "hit((r.Nodes &^ r.pending &^ r.no &^ t.unproven).Len())"}},
+		Trials: byTest("TestANodeThatDoesNotAnswerProvesNoRepair"), Killers: []string{killTest},
+	},
+}
