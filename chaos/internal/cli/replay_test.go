@@ -68,9 +68,9 @@ func TestAPlanThatBreaksAnAssumptionGetsAVerdictOnWhatHappened(t *testing.T) {
 	t.Parallel()
 	const (
 		oneNode  = `"steps": [{"fault": "clock-jump", "at": "500ms", "by": "3s", "nodes": [1]}]}`
-		allNodes = `"steps": [{"fault": "clock-jump", "at": "500ms", "by": "3s", "nodes": [1, 2, 3]}]}`
+		allNodes = `"steps": [{"fault": "clock-jump", "at": "100ms", "by": "3s", "nodes": [1, 2, 3]}]}`
 		start    = `{"nodes": 3, "length": "1s", "ttls": ["3s"], "floors": {"attempts": 1, "grants": 1, "contended": 1}, `
-		longHold = `"traffic": {"hold": {"min": "1s"}, "cancel": 0}, `
+		longHold = `"traffic": {"hold": {"min": "1s"}, "cancel": 0, "try": 1}, ` // a rival wins before the key is tracked
 	)
 	for _, test := range []struct {
 		text   string

@@ -94,13 +94,13 @@ the TTLs.
             a sorted set for each lock with waiters, which expires within 60 s
   channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
   commands  HELLO, AUTH, SELECT, PING, SET, GET, PTTL, SUBSCRIBE, SCRIPT LOAD, EVALSHA, EVAL,
-            and INFO SERVER
+            CLIENT TRACKING and INFO SERVER
   scripts   call GET, SET, DEL, PTTL, PEXPIRE, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
             PUBSUB NUMSUB, and stay in the script cache
 The Redis user needs only these permissions:
   ACL SETUSER chaos on >PASSWORD ~%[2]s* -@all
   ACL SETUSER chaos +hello +select +ping +info|server +script|load +evalsha +eval
-  ACL SETUSER chaos +set +get +del +pttl +pexpire
+  ACL SETUSER chaos +set +get +del +pttl +pexpire +client|tracking
   ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
   ACL SETUSER chaos resetchannels &redlock:wake:*
 Omit the last line on Redis 6.0.

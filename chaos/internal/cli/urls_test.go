@@ -147,7 +147,7 @@ func requireAsAnnounced(t *testing.T, servers []*process.Server, maxTTL time.Dur
 
 func aclName(args []string) string {
 	name := strings.ToLower(args[0])
-	if name == "script" || name == "pubsub" || name == "info" {
+	if name == "script" || name == "pubsub" || name == "info" || name == "client" {
 		name += "|" + strings.ToLower(args[1])
 	}
 	return name
@@ -158,7 +158,7 @@ func (p *consent) requireArguments(t *testing.T, c process.Command, maxTTL time.
 	t.Helper()
 	name, key := aclName(c.Args), ""
 	switch name {
-	case "hello", "auth", "select", "ping", "script|load", "info|server":
+	case "hello", "auth", "select", "ping", "script|load", "info|server", "client|tracking":
 		return
 	case "subscribe", "publish":
 		require.True(t, strings.HasPrefix(c.Args[1], p.channels), "%q", c.Args)
@@ -247,10 +247,12 @@ func useEveryCommand(t *testing.T, monitor *process.Monitor, url, prefix string)
 		}
 		done <- err
 	}()
-	require.Eventually(t, func() bool {
-		commands, _ := monitor.Commands()
-		return slices.ContainsFunc(commands, func(c process.Command) bool { return aclName(c.Args) == "zadd" })
-	}, time.Minute, 10*time.Millisecond)
+	for _, name := range []string{"zadd", "client|tracking"} {
+		require.Eventually(t, func() bool {
+			commands, _ := monitor.Commands()
+			return slices.ContainsFunc(commands, func(c process.Command) bool { return aclName(c.Args) == name })
+		}, time.Minute, 10*time.Millisecond, name)
+	}
 	require.NoError(t, lock.Release(ctx))
 	require.NoError(t, <-done)
 }
