@@ -88,7 +88,8 @@ func (x *index) lossDoubts() (doubts []doubt) {
 		b := &x.Beliefs[i]
 		for _, k := range x.keysByToken()[b.Token] {
 			due := history.Span{From: k.To, To: k.To + trackAfter + confirmRounds*x.Timeout}
-			if b.From <= due.From && b.To > due.To && x.getsReports(b.Client, due) {
+			isHeld := b.From <= due.From && due.To < min(b.To, x.End)
+			if isHeld && x.getsReports(b.Client, due) {
 				doubts = append(doubts, doubt{Span: due, hold: b, node: k.Node, cause: "lost the key"})
 			}
 		}

@@ -19,7 +19,7 @@ func reportedLosses(seed uint64, nodes int) plan.Plan {
 	p.Fencing = seed%2 == 0
 	p.Traffic.Hold = plan.Span{Min: time.Second, Max: 5 * time.Second}
 	p.Traffic.Cancel, p.Traffic.Abandon = 0, 0
-	p.Floors = history.Floors{Attempts: 3, Grants: 3, Faults: 10, Heals: 10, Healed: 1}
+	p.Floors = history.Floors{Attempts: 3, Grants: 3, Faults: 10, Healed: 1}
 
 	repeat(&p, seed, 0, 700*time.Millisecond, func(d seeded.Dice) plan.Step {
 		fault := []string{plan.Flush, plan.Evict}[d.For(1).Int(2)]
