@@ -30,8 +30,8 @@ func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 	}{
 		{catalog.RestartsName, []int{1, 3, 5}, *unguarded},
 		{"losses", []int{3, 5}, *unguarded},
-		{"tickets-sets-losses", []int{3}, *unguarded},
-		// About a third of these schedules overlap. That is close to the required quarter, so the sample is larger.
+		// A third to a half of these schedules overlap. That is close to the required quarter, so the samples are larger.
+		{"tickets-sets-losses", []int{3}, 5 * *unguarded},
 		{"both-guards", []int{3, 5}, 5 * *unguarded},
 		{"guarded-jump", []int{3, 5}, 1},
 		{"guarded-strobe", []int{3, 5}, 1},
