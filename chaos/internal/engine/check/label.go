@@ -30,7 +30,7 @@ var descriptions = map[string]string{
 	CheckResult:    "a call returned the wrong result",
 	CheckDuration:  "a call exceeded its time limit",
 	CheckUpkeep:    "a lock was not renewed or repaired correctly",
-	CheckConfirm:   "a holder ignored the restart of a node",
+	CheckConfirm:   "a holder ignored the restart of a node or the loss of its key",
 	CheckGrace:     "a waiter got the lock too soon after an outage",
 	CheckFence:     "fencing tokens were out of order",
 	CheckIdle:      "a waiter ignored a free lock",
