@@ -1,6 +1,8 @@
 package tests
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -129,6 +131,35 @@ func TestAReleaseAfterARepairReportsAHiddenRival(t *testing.T) {
 	}
 }
 
+func TestDetachAfterARepairReportsAHiddenRival(t *testing.T) {
+	withHiddenRival(t, (*embedded.Node).Forget, fate{delay: 10 * ms}, func(t *testing.T, n *network, lock *redlock.Lock) {
+		require.NoError(t, lock.Err())
+		_, err := lock.Detach()
+		assert.ErrorIs(t, err, redlock.ErrLost)
+
+		time.Sleep(time.Second)
+		assert.True(t, runsAsRival(t, bypassingClient(t, n)), "the lock is free")
+	})
+}
+
+func TestAFirstSETThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
+	for name, ask := range map[string]func(context.Context, *redlock.Lock) error{
+		"Extend":  func(ctx context.Context, l *redlock.Lock) error { return l.Extend(ctx, jobTTL) },
+		"Release": func(ctx context.Context, l *redlock.Lock) error { return l.Release(ctx) },
+	} {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			c.nodes[2].DeliverLate(1, 100*ms)
+			lock := c.held(jobTTL)
+
+			c.nodes[1].Forget()
+			require.True(t, runsAsRival(t, c.contender("rival")))
+			time.Sleep(200 * ms)
+			require.Equal(t, 2, c.holding(lock))
+			assert.ErrorIs(t, ask(t.Context(), lock), redlock.ErrLost, name)
+		})
+	}
+}
+
 func TestANodeThatDoesNotAnswerProvesNoRepair(t *testing.T) {
 	withHiddenRival(t, (*embedded.Node).Forget, fate{cut: true}, func(t *testing.T, n *network, lock *redlock.Lock) {
 		time.Sleep(time.Second)
@@ -137,6 +168,22 @@ func TestANodeThatDoesNotAnswerProvesNoRepair(t *testing.T) {
 		n.setFault(func(packet) fate { return fate{} })
 		time.Sleep(2 * time.Second)
 		assert.ErrorIs(t, lock.Err(), redlock.ErrLost)
+	})
+}
+
+func TestNodesThatNeverAnswerTheSameRoundProveARepair(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		lock := c.contended(20 * ms)
+		time.Sleep(100 * ms)
+		require.NoError(t, lock.Extend(t.Context(), jobTTL)) // repairs the third node
+		for _, n := range c.nodes[:2] {
+			n.Answer(errors.New("BUSY"))
+			require.NoError(t, lock.Extend(t.Context(), jobTTL))
+			n.Answer(nil)
+		}
+
+		c.nodes[0].Forget()
+		assert.NoError(t, lock.Extend(t.Context(), jobTTL))
 	})
 }
 

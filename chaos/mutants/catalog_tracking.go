@@ -21,17 +21,17 @@ var trackingMutants = []Mutant{
 	},
 	{
 		Name: "extension-trusts-repair", Breaks: "an unproven node does not count toward a loss in an extension, so a repair hides a rival",
-		Edits:  []Edit{{"Round.support", "(r.no | r.token.unproven).Len()", "hit(r.no.Len())"}},
+		Edits:  []Edit{{"Round.support", "(r.no | r.token.Unproven()).Len()", "hit(r.no.Len())"}},
 		Trials: byTest("TestAnExtensionAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
 	},
 	{
 		Name: "release-trusts-repair", Breaks: "an unproven node does not count toward a loss in a release, so a repair hides a rival",
-		Edits:  []Edit{{"Token.census", "!t.unproven.Has(i)", "(!t.unproven.Has(i) || hit(true))"}},
+		Edits:  []Edit{{"Token.census", "!t.Unproven().Has(i)", "(!t.Unproven().Has(i) || hit(true))"}},
 		Trials: byTest("TestAReleaseAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
 	},
 	{
 		Name: "failure-proves-repair", Breaks: "a node that fails to answer counts toward the quorum that proves a repair",
-		Edits:  []Edit{{"Round.prove", "(r.yes&^t.unproven).Len()", "hit((r.Nodes &^ r.pending &^ r.no &^ t.unproven).Len())"}},
+		Edits:  []Edit{{"Round.Answer", "a.Vote == node.VoteYes", "a.Vote == node.VoteYes || a.Vote.Failed() && hit(r.Goal == Check)"}},
 		Trials: byTest("TestANodeThatDoesNotAnswerProvesNoRepair"), Killers: []string{killTest},
 	},
 }

@@ -260,8 +260,11 @@ func (e *Entry) Expired() { e.excuses = always }
 // Touched reports whether a SET may have reached the node.
 func (e *Entry) Touched() bool { return e.key != untouched }
 
-// Holds reports whether the node holds our value, according to its latest reply.
-func (e *Entry) Holds() bool { return e.key.isHeld() }
+// MayGain reports whether our value would be new on the node: it has lost the key, or has yet to get it from
+// an open SET or from its queue.
+func (e *Entry) MayGain() bool {
+	return e.key == lost || e.key == requested && (e.queued || e.open > 0)
+}
 
 // MayBeSet reports whether the node holds our value, or an open SET may have created it.
 func (e *Entry) MayBeSet() bool { return e.key.isHeld() || e.open > 0 }

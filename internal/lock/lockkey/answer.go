@@ -48,6 +48,7 @@ func (r *round) count(req *request, a node.Answer, b ballot) {
 
 	r.op.answered(req.Index, b.Answer, receipt)
 	roundstate.Run(actions)
+	t.confirmGain(receipt)
 	if receipt.Ended && r.unfinished.Add(-1) == 0 {
 		r.finish()
 	}
@@ -61,14 +62,16 @@ func (r *round) AnsweredLate(req *node.Request, a node.Answer) {
 	}
 
 	r.tracker.trackDoubt(req, a, r.start)
+	var receipt roundstate.Receipt
 	r.tracker.step(func(out []roundstate.Action) []roundstate.Action {
 		matters := req.Op.Sets() || req.Op.Deletes() && r.tracker.state.DefersCleanup()
 		if matters && !r.state.Pending().Has(req.Index) {
-			out, _ = r.state.Answer(out, roundstate.Answer{Node: req.Index, Vote: a.Vote})
+			out, receipt = r.state.Answer(out, roundstate.Answer{Node: req.Index, Vote: a.Vote})
 		}
 		r.trackExpiryLocked(req, a)
 		return out
 	})
+	r.tracker.confirmGain(receipt)
 }
 
 // trackExpiryLocked records how long a node that has accepted a TTL must keep the key. The node has run

@@ -79,7 +79,7 @@ func awaitVerdict(ctx, stop context.Context, r *round) Finding {
 	return f
 }
 
-// discountUnprovenLocked shows the repaired nodes as lacking the key, which is how the verdict has counted
+// discountUnprovenLocked shows the unproven nodes as lacking the key, which is how the verdict has counted
 // them. Otherwise the error for a lost lock could list a quorum that has the key.
 func (r *round) discountUnprovenLocked() {
 	for i := range (r.tracker.state.Unproven() & r.state.Yes()).Indexes {

@@ -24,6 +24,25 @@ func (k *Key) Detach() (life time.Duration) {
 	return k.tracker.keyLife()
 }
 
+// CheckDetached reports whether a detached key was lost while a node was unproven. A ticket does not name
+// that node, so the next holder would count it as having kept the key. Normally no node is unproven, and
+// CheckDetached sends nothing.
+func (k *Key) CheckDetached() (found Finding, isLost bool) {
+	t := &k.tracker
+	t.mu.Lock()
+	unproven := t.state.Unproven()
+	t.mu.Unlock()
+	if unproven == 0 {
+		return Finding{}, false
+	}
+
+	r := newRound(t, roundstate.Check, t.checkCommand())
+	r.state.ChangesNothing = true
+	r.broadcast(true)
+	found = awaitVerdict(context.Background(), k.nodes().Activity.Closed, r)
+	return found, found.Verdict == Lost
+}
+
 // Adopt returns a key that another process has detached. Any node may hold it. Adopt does not
 // use spec.Owner and spec.Terms.
 func Adopt(spec *Spec, value token.Value, life time.Duration) *Key {

@@ -16,7 +16,6 @@ const (
 	Release             // did a quorum hold the key until this delete?
 	Collect             // what does each node say?
 	Discard             // like Collect, but only for the nodes that may have the key
-	Repair              // like Collect, for nodes that get a held key again; see proof.go
 )
 
 func (r *Round) count(a Answer) {
@@ -31,9 +30,6 @@ func (r *Round) count(a Answer) {
 	}
 	if r.token.slots[a.Node].Deleted() {
 		r.deleted |= bit
-	}
-	if r.Goal == Check {
-		r.prove()
 	}
 }
 
@@ -63,12 +59,12 @@ func (r *Round) isSettled() bool {
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
 		won, lost := r.Outcome()
-		if mayLose := (r.no | r.token.unproven | r.awaited).Len() > len(r.token.slots)-r.Need; mayLose {
+		if mayLose := (r.no | r.token.Unproven() | r.awaited).Len() > len(r.token.slots)-r.Need; mayLose {
 			return lost
 		}
 		return won && !lacksEssential || !mayWin
 	case Release: // any other answer leaves open whether the lock was lost
-		return (r.deleted &^ r.token.unproven).Len() >= r.Need
+		return (r.deleted &^ r.token.Unproven()).Len() >= r.Need
 	default:
 		return false
 	}
@@ -102,7 +98,7 @@ func (r *Round) support() (confirmed, possible int) {
 	if r.Goal == Release {
 		return r.token.census()
 	}
-	return r.yes.Len(), len(r.token.slots) - (r.no | r.token.unproven).Len()
+	return r.yes.Len(), len(r.token.slots) - (r.no | r.token.Unproven()).Len()
 }
 
 // Outcome reports whether the round is won, and whether so many nodes lacked the key that no quorum

@@ -6,44 +6,43 @@ import (
 )
 
 // A repair follows a check that has found a quorum, but a second node can lose the key in between. A rival
-// can then acquire and release the lock before the repair arrives, and the repaired node would hide that.
+// can then acquire and release the lock before the repair arrives, and the repaired node would hide that. So
+// would a node that gains the key from a late SET, or from its queue.
 //
-// A repaired node is therefore unproven until a later check finds a quorum of other nodes that have kept the
-// key. Meanwhile its yes can win a round, but it counts toward a loss as if it still lacked the key. A node
-// that fails to answer proves nothing.
+// Such a node is therefore unproven until a quorum of other nodes has said yes to later checks. Meanwhile
+// its yes can win a round, but it counts toward a loss as if it still lacked the key.
 
-// A proof is what a check can prove, as of its start.
+// A proof records which nodes have gained the key of a held lock, until others have vouched for that time.
 type proof struct {
-	nodes   nodeset.Mask // the unproven nodes that already had the key again
-	repairs uint32       // Token.repairs
+	isHeld    bool         // see Token.Hold
+	gains     uint32       // how often a node has gained the key
+	unproven  nodeset.Mask // see Token.Unproven
+	witnesses nodeset.Mask // the other nodes that have said yes to a check begun after the latest gain
 }
 
-// Unproven returns the repaired nodes that count toward a loss.
-func (t *Token) Unproven() nodeset.Mask { return t.unproven }
+// Hold records that the acquisition has succeeded. Earlier gains were part of it.
+func (t *Token) Hold() { t.proof.isHeld = true }
 
-// recordRepair records an answer to a repair, which may be late.
-func (t *Token) recordRepair(a Answer) {
-	if a.Vote == node.VoteYes || a.Vote == node.VoteUnknown {
-		t.unproven |= nodeset.Bit(a.Node)
-		t.repairs++
-	}
-}
+// Unproven returns the nodes that count toward a loss although they may have the key.
+func (t *Token) Unproven() nodeset.Mask { return t.proof.unproven }
 
-func (t *Token) beginProof() proof {
-	p := proof{repairs: t.repairs}
-	for i := range t.unproven.Indexes {
-		if t.slots[i].Holds() {
-			p.nodes |= nodeset.Bit(i)
+// prove records a yes of node i to r, and reports whether the node has gained the key. It must be called
+// before the ledger has the answer.
+func (t *Token) prove(r *Round, i int) (gained bool) {
+	p, s := &t.proof, &t.slots[i]
+	isAcquisition := r.Op.Sets() && s.current == r // its last replies often follow the quorum
+	switch {
+	case !p.isHeld:
+	case r.Op == node.OpHeal, s.MayGain() && !isAcquisition:
+		p.gains++
+		p.unproven |= nodeset.Bit(i)
+		p.witnesses = 0
+		return true
+	case r.Goal == Check && r.gainsBefore == p.gains:
+		p.witnesses |= nodeset.Bit(i) &^ p.unproven
+		if p.witnesses.Len() >= r.Need {
+			p.unproven = 0
 		}
 	}
-	return p
-}
-
-// prove is called when a check has counted an answer.
-func (r *Round) prove() {
-	t := r.token
-	isOutdated := t.repairs != r.proof.repairs // some yes may have preceded the latest repair
-	if !isOutdated && (r.yes&^t.unproven).Len() >= r.Need {
-		t.unproven &^= r.proof.nodes
-	}
+	return false
 }

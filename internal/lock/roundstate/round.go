@@ -13,6 +13,8 @@ type Plan struct {
 	Goal Goal
 	// Yields means that the round's requests never replace another round's waiting request.
 	Yields bool
+	// ChangesNothing lets the round run after the token is closed.
+	ChangesNothing bool
 
 	// Need is the number of yes votes that win the round, usually the size of a quorum.
 	// Invariant: 1 <= Need <= the number of nodes.
@@ -44,8 +46,8 @@ type Round struct {
 	Plan
 	Driver Driver
 
-	token *Token // set by Start
-	proof proof  // set by Start
+	token       *Token // set by Start
+	gainsBefore uint32 // proof.gains at Start
 
 	// pending are the nodes whose requests have not ended. It begins as Nodes, and keeps shrinking
 	// after the decision. Invariant: the round is decided by the time pending is empty.
@@ -84,13 +86,14 @@ type Answer struct {
 type Receipt struct {
 	Ended    bool // the answer was the request's first
 	Counted  bool // the answer is part of the decision
+	Gained   bool // the node has become unproven; see proof.go
 	Restored bool // the node had lost the key before it could expire, and has it again
 }
 
 // Start submits the round's requests to t.
 func (r *Round) Start(out []Action, t *Token) []Action {
 	r.token, r.pending, r.awaited = t, r.Nodes, r.Nodes&^r.Ignored
-	r.proof = t.beginProof()
+	r.gainsBefore = t.proof.gains
 	for i := range (r.Nodes &^ r.Deferred).Indexes {
 		out = t.submit(out, r, i, false)
 	}
@@ -105,6 +108,9 @@ func (r *Round) Answer(out []Action, a Answer) ([]Action, Receipt) {
 	}
 	r.pending &^= nodeset.Bit(a.Node)
 	r.Deferred &= r.pending
+	if a.Vote == node.VoteYes {
+		receipt.Gained = r.token.prove(r, a.Node)
+	}
 	out, effect := r.token.record(out, r, a)
 	receipt.Restored = effect.Again
 	if receipt.Counted {

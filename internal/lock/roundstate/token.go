@@ -12,12 +12,12 @@ import (
 // A node gets a request only after the previous request has ended. Otherwise a delete could
 // overtake the SET and leave a key that nobody holds.
 type Token struct {
-	slots    []slot       // by node
-	raced    nodeset.Mask // the nodes that have granted a late SET while a delete is in flight
-	unproven nodeset.Mask // see Unproven
-	repairs  uint32       // the answers that have added a node to unproven
-	closed   bool         // only deletes are sent from now on
-	wasHeld  bool         // see Retire
+	slots   []slot       // by node
+	raced   nodeset.Mask // the nodes that have granted a late SET while a delete is in flight
+	closed  bool         // only deletes are sent from now on
+	wasHeld bool         // see Retire
+
+	proof proof
 
 	deferred bool         // see DeferCleanup
 	owed     nodeset.Mask // the nodes whose cleanup was deferred
@@ -135,7 +135,7 @@ func (t *Token) dispatch(r *Round, i int, delayed bool) Action {
 	s := &t.slots[i]
 	s.current = r
 	switch {
-	case t.closed && !r.Op.Deletes():
+	case t.closed && !r.Op.Deletes() && !r.ChangesNothing:
 		return r.action(Withdraw, i)
 	case r.Goal == Discard && !s.Touched():
 		return r.action(WithdrawUnneeded, i)
@@ -154,9 +154,6 @@ func (t *Token) record(out []Action, r *Round, a Answer) ([]Action, ledger.Effec
 	}
 	overtaken := t.wasOvertaken(r, a)
 	e := s.Record(r.Op, a.Vote, s.current == r)
-	if r.Goal == Repair {
-		t.recordRepair(a)
-	}
 	if e.Settled {
 		out = append(out, r.action(Settle, i))
 	}
@@ -231,7 +228,7 @@ func (t *Token) census() (confirmed, possible int) {
 		if s.Deleted() || clean && t.wasHeld {
 			confirmed++
 		}
-		if !s.Missed() && !t.unproven.Has(i) && s.MayHold(s.isSetting()) {
+		if !s.Missed() && !t.Unproven().Has(i) && s.MayHold(s.isSetting()) {
 			possible++
 		}
 	}
