@@ -84,9 +84,10 @@ func (c *conn) Close() error {
 	c.closed = true
 	n.conns = slices.DeleteFunc(n.conns, func(other *conn) bool { return other == c })
 	replies := n.breakLocked(c, redlock.ErrClosed)
+	n.endBrokenWatchesLocked()
 	n.wakeLocked()
 	n.mu.Unlock()
-	give(replies)
+	n.give(replies)
 	return nil
 }
 
@@ -107,7 +108,7 @@ func (c *conn) Send(r *node.Request) {
 	}
 	replies := n.arriveLocked(c, r)
 	n.mu.Unlock()
-	give(replies)
+	n.give(replies)
 }
 
 // wakeLocked wakes the goroutines that are waiting in Connect.

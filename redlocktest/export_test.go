@@ -13,3 +13,10 @@ func Open(n *Node) int {
 	defer n.mu.Unlock()
 	return len(n.open)
 }
+
+// Watches returns the size of the node's state for tracking.
+func Watches(n *Node) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.watches) + len(n.unread) + len(n.unsent) + len(n.arrived) + len(n.accepted)
+}

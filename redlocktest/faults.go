@@ -1,6 +1,7 @@
 package redlocktest
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -61,7 +62,8 @@ func (n *Node) changeMode(next func(now mode) mode) {
 	case down:
 		n.downs++
 		replies = n.breakLocked(nil, errReset)
-		n.held = nil
+		n.held, n.unread, n.unsent = nil, nil, nil
+		n.endBrokenWatchesLocked()
 		if !wasDown {
 			broken = slices.Clone(n.conns)
 		}
@@ -73,7 +75,7 @@ func (n *Node) changeMode(next func(now mode) mode) {
 	for _, c := range broken {
 		c.disconnects.Report(disconnect.AllKeys)
 	}
-	give(replies)
+	n.give(replies)
 }
 
 func to(m mode) func(mode) mode { return func(mode) mode { return m } }
@@ -85,6 +87,7 @@ func (n *Node) resumeLocked() (replies []reply) {
 		replies = append(replies, n.carryOutLocked(m, now)...)
 	}
 	n.held = nil
+	n.resumeWatchesLocked()
 	return replies
 }
 
@@ -121,13 +124,18 @@ func (n *Node) DeliverLate(count int, d time.Duration) {
 }
 
 // Forget removes all keys, queues and fencing counters. It simulates a flush or, between Down
-// and Up, the restart of a server without persistence.
+// and Up, the restart of a server without persistence. Holders that track their keys are
+// notified.
 func (n *Node) Forget() {
+	defer n.giveReports()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.keys)
 	clear(n.queues)
 	clear(n.fences)
+	for _, key := range slices.Sorted(maps.Keys(n.watches)) { // sorted, so that a simulation can be replayed
+		n.changedLocked(key)
+	}
 }
 
 // Answer makes the node reject every command with VoteError and err, without changing anything,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/redis/tracking"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -12,33 +13,41 @@ import (
 // lost. It is guarded by the node's mutex.
 type message struct {
 	conn     *conn
-	request  *node.Request // nil once it is answered or about to be
-	deadline time.Time     // when the request times out, or its wait ends if it is parked
-	command  Record        // the command, without its result
-	number   int           // index in the journal
+	request  *node.Request  // nil once it is answered or about to be
+	deadline time.Time      // when the request times out, or its wait ends if it is parked
+	command  Record         // the command, without its result
+	number   int            // index in the journal
+	watch    tracking.Watch // begins if the command is accepted; zero if there is none
 
 	reply    node.Answer // the answer to deliver when timer fires
 	timer    *time.Timer // delivers reply
 	delivery *time.Timer // delivers a delayed message; nil once it has arrived
 	mute     bool        // the real reply is dropped, so the request times out
 	parked   bool        // the request waits in the node's queue
+	accepted bool        // it counts in node.accepted
 }
 
 // A reply is an answer to deliver after the mutex is unlocked.
 type reply struct {
+	message *message
 	request *node.Request
 	answer  node.Answer
 	park    bool // the request is parked instead of being answered
 }
 
-func give(replies []reply) {
+// give delivers replies, and then the reports that are ready.
+func (n *Node) give(replies []reply) {
 	for _, r := range replies {
 		if r.park {
 			r.request.ParkWith(r.answer)
-		} else {
-			r.request.Answer(r.answer)
+			continue
+		}
+		r.request.Answer(r.answer)
+		if r.message.accepted { // constant once the request has been taken
+			n.answered(r.message)
 		}
 	}
+	n.giveReports()
 }
 
 // arriveLocked accepts a request that has begun, and returns the replies that are ready.
@@ -55,6 +64,9 @@ func (n *Node) arriveLocked(c *conn, r *node.Request) (replies []reply) {
 	}
 	if r.Op == node.OpQueue {
 		c.listening = n.downs
+	}
+	if watch, ok := tracking.WatchOf(r); ok && r.Op == node.OpExtend {
+		m.watch = watch
 	}
 	switch {
 	case n.late > 0:
@@ -75,7 +87,9 @@ func (n *Node) arriveLocked(c *conn, r *node.Request) (replies []reply) {
 // carryOutLocked executes the command and returns the replies that are ready, including the
 // reply to a waiter that was granted the key.
 func (n *Node) carryOutLocked(m *message, now time.Time) []reply {
+	before := n.keys[m.command.Key]
 	answer, passed := n.executeLocked(m)
+	n.updateWatchesLocked(m, answer.Vote, before)
 	if m.conn.reportsUptime {
 		answer.RunID, answer.Uptime = n.process.runID, max(n.clock.Now()-n.process.started, 0)
 	}
@@ -102,6 +116,10 @@ func (n *Node) answerLocked(m *message, answer node.Answer, now time.Time) []rep
 		return nil
 	}
 	m.reply = answer
+	if answer.Vote == node.VoteYes && !m.accepted {
+		m.accepted = true
+		n.accepted[m.claim()]++
+	}
 	if n.slow == 0 {
 		return n.arrivedLocked(m)
 	}
@@ -119,7 +137,7 @@ func (n *Node) arrivedLocked(m *message) []reply {
 		return []reply{{request: m.request, answer: m.reply, park: true}}
 	}
 	if r := n.takeLocked(m); r != nil {
-		return []reply{{request: r, answer: m.reply}}
+		return []reply{{message: m, request: r, answer: m.reply}}
 	}
 	return nil
 }
@@ -136,7 +154,7 @@ func (n *Node) waitLocked(m *message, d time.Duration) {
 		n.mu.Lock()
 		replies := n.arrivedLocked(m)
 		n.mu.Unlock()
-		give(replies)
+		n.give(replies)
 	})
 }
 
@@ -159,7 +177,7 @@ func (n *Node) deliver(m *message) {
 	n.mu.Lock()
 	replies := n.deliverLocked(m)
 	n.mu.Unlock()
-	give(replies)
+	n.give(replies)
 }
 
 func (n *Node) deliverLocked(m *message) []reply {
@@ -201,7 +219,7 @@ func (n *Node) breakLocked(c *conn, err error) []reply {
 			vote = node.VoteQueued
 		}
 		if r := n.takeLocked(m); r != nil {
-			replies = append(replies, reply{request: r, answer: node.Answer{Vote: vote, Err: err}})
+			replies = append(replies, reply{message: m, request: r, answer: node.Answer{Vote: vote, Err: err}})
 		}
 	}
 	return replies

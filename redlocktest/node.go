@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/redis/tracking"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -42,7 +43,13 @@ func (resetError) Unwrap() error { return net.ErrClosed }
 //
 // Without faults, a command arrives as soon as it is sent, and is answered before Send returns
 // unless it waits in a queue. Commands are executed in arrival order; [Node.DeliverLate] can
-// reorder them. A Node runs no background goroutine, and uses timers only for pending requests.
+// reorder them. A Node runs no background goroutine, and uses timers only for pending requests and
+// tracked keys.
+//
+// Like Redis, a Node tracks the key of a lock that is 250 ms old. If that key is deleted, is
+// overwritten or expires early, the holder repairs the node or ends its lock at once. The
+// node's report travels like a reply, so [Node.Slow] and [Node.Hang] delay it. Tracking adds
+// no command to [Node.Commands], but the holder's reaction does.
 //
 // A key's expiry is a fixed time on the node's own clock. The key expires early if that clock
 // runs fast or is stepped forward, and late if it runs slow or is stepped back. Delays and
@@ -54,6 +61,7 @@ type Node struct {
 	name  string
 	clock clock.Clock
 	own   *conn
+	ownTracker
 
 	mu sync.Mutex // guards all below
 
@@ -76,6 +84,12 @@ type Node struct {
 
 	open map[*message]struct{} // messages with a pending timer
 	held []*message            // messages buffered during a hang, in order
+
+	watches  map[string][]*watch // by key
+	unread   []*watch            // reads buffered during a hang
+	unsent   []*watch            // reports buffered during a hang
+	arrived  []*watch            // reports that have reached their client, but not yet their holder
+	accepted map[claim]int       // how many VoteYes answers are on their way to the client
 }
 
 // An entry is a key's value and when it expires.
@@ -107,8 +121,12 @@ func NewNode(name string, c clock.Clock) *Node {
 		process: newProcess(c.Now() - initialUptime),
 		changed: make(chan struct{}),
 		open:    make(map[*message]struct{}),
+
+		watches:  make(map[string][]*watch),
+		accepted: make(map[claim]int),
 	}
 	n.own = newConn(n)
+	n.ownTracker = tracking.DelegateTo(n.own)
 	return n
 }
 
@@ -293,8 +311,8 @@ func later(now, ttl time.Duration) time.Duration {
 // Get returns the value of key and its remaining TTL on the node's clock, or -1 if it has no
 // expiry. ok is false if the key does not exist or has expired.
 //
-// Get never removes an expired key, so the key can reappear if the clock is stepped back before
-// a command has removed it.
+// Get never removes an expired key, so a key that is not tracked can reappear if the clock is
+// stepped back before a command has removed it.
 func (n *Node) Get(key string) (value string, left time.Duration, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -317,8 +335,9 @@ func (e entry) left(now time.Duration) time.Duration {
 }
 
 // Set stores value under key unconditionally, as another program might. If ttl is zero or
-// negative, the key does not expire.
+// negative, the key does not expire. A holder that tracks the key is notified.
 func (n *Node) Set(key, value string, ttl time.Duration) {
+	defer n.giveReports()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := n.clock.Now()
@@ -327,16 +346,20 @@ func (n *Node) Set(key, value string, ttl time.Duration) {
 		e.expires = later(now, ttl)
 	}
 	n.putLocked(strings.Clone(key), e, now)
+	n.changedLocked(key)
 }
 
 // Delete removes key, whatever its value, and reports whether it existed. As on a Redis server,
-// the fencing counters form a single key, named by [node.Command.Fences].
+// the fencing counters form a single key, named by [node.Command.Fences]. A holder that tracks
+// the key is notified.
 func (n *Node) Delete(key string) (found bool) {
+	defer n.giveReports()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	e, found := n.keys[key]
 	found = found && n.clock.Now() < e.expires
 	delete(n.keys, key)
+	n.changedLocked(key)
 	for of := range n.fences {
 		if of.fences == key {
 			delete(n.fences, of)

@@ -48,3 +48,21 @@ type Tracker interface {
 	// report on the caller's goroutine.
 	Track(key, value string, w Watch)
 }
+
+// A Delegate gives the node that embeds it a [Tracker], but no exported method. That keeps tracking out of
+// the API of a public type.
+type Delegate struct{ to Tracker }
+
+// DelegateTo returns a Delegate for t.
+func DelegateTo(t Tracker) Delegate { return Delegate{to: t} }
+
+func (d Delegate) tracker() Tracker { return d.to }
+
+// TrackerOf returns the Tracker of n, if n is a Tracker or embeds a [Delegate].
+func TrackerOf(n node.Node) (Tracker, bool) {
+	if d, ok := n.(interface{ tracker() Tracker }); ok {
+		return d.tracker(), true
+	}
+	t, ok := n.(Tracker)
+	return t, ok
+}
