@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/redis/tracking"
+	"github.com/quorumlock/redlock/internal/testkit/untracked"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -43,7 +45,13 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	}
 	links := make([]node.Node, s.nodes)
 	for i, n := range w.nodes {
-		links[i] = &modelLink{UptimeReporter: n.Conn().(node.UptimeReporter), process: p, index: i, latency: p.rand.between(modelLatency/20, modelLatency)}
+		var conn node.UptimeReporter
+		if s.untracked {
+			conn = untracked.Conn(n)
+		} else {
+			conn = n.Conn().(node.UptimeReporter)
+		}
+		links[i] = &modelLink{UptimeReporter: conn, process: p, index: i, latency: p.rand.between(modelLatency/20, modelLatency)}
 	}
 
 	opts := &redlock.Options{
@@ -144,6 +152,30 @@ type modelLink struct {
 func (l *modelLink) Send(r *node.Request) {
 	command, m := *r.Command, l.process.world.model
 	m.sent(l.process, &command)
+	if command.Op == node.OpHeal {
+		m.noteRepair(command.Value, l.index)
+	}
+
+	l.deliver(func() {
+		m.noteContact(l.process, l.index)
+		m.sample()
+		l.UptimeReporter.Send(r)
+		m.sample()
+		m.checkDeadlines()
+	})
+	l.process.maybePause(&command)
+	l.process.awaitResume()
+}
+
+// Track implements [tracking.Tracker]. It never pauses, because the library holds a mutex.
+func (l *modelLink) Track(key, value string, w tracking.Watch) {
+	if tracker, ok := tracking.TrackerOf(l.UptimeReporter); ok {
+		l.deliver(func() { tracker.Track(key, value, w) })
+	}
+}
+
+// deliver calls arrive after the link's latency, and after all earlier deliveries.
+func (l *modelLink) deliver(arrive func()) {
 	delivered := make(chan struct{})
 	l.mu.Lock()
 	previous := l.last
@@ -154,14 +186,8 @@ func (l *modelLink) Send(r *node.Request) {
 		if previous != nil {
 			<-previous
 		}
-		m.noteContact(l.process, l.index)
-		m.sample()
-		l.UptimeReporter.Send(r)
-		m.sample()
-		m.checkDeadlines()
+		arrive()
 	})
-	l.process.maybePause(&command)
-	l.process.awaitResume()
 }
 
 // A modelTimer always waits for at least a nanosecond, because a timer that is already due can

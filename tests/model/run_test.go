@@ -44,6 +44,12 @@ var modelSimultaneousFeatures = []string{"refused holder", "repair", "node fault
 // modelEmptyRestartFeatures is like modelFeatures, for the restarts without data.
 var modelEmptyRestartFeatures = []string{"repair after a restart", "loss after a restart", "loading after a restart", "grace"}
 
+// modelDeletionFeatures is like modelFeatures, for the deletions under a holder.
+var modelDeletionFeatures = []string{
+	"reported loss of a minority", "reported loss of a quorum", "loss just after a repair",
+	"rival found by extension", "rival found by release", "rival found by Do",
+}
+
 const modelFeatureFloor = 5
 
 // TestModel runs random combinations of the public API's features in simulated time, and
@@ -65,6 +71,10 @@ func TestModelWithSimultaneousStarts(t *testing.T) {
 func TestModelWithEmptyRestarts(t *testing.T) {
 	runModel(t, newEmptyRestartScenario, modelEmptyRestartFeatures)
 }
+
+// TestModelWithDeletions is like TestModel, but one node after another loses a holder's key long before its
+// renewal, and rivals try the lock meanwhile.
+func TestModelWithDeletions(t *testing.T) { runModel(t, newDeletionScenario, modelDeletionFeatures) }
 
 func runModel(t *testing.T, newScenario func(seed uint64) modelScenario, wanted []string) {
 	features := map[string]int{}

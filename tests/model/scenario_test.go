@@ -54,6 +54,9 @@ type modelScenario struct {
 	guards   bool // clients use both guards; nodes restart, and one is flushed per guard window
 	together bool // all callers start one job at once, and the only node fault hits a minority during that job
 	empty    bool // with together: instead of that fault, all nodes restart without their data
+
+	deletions bool // instead of the callers, one holder has its keys deleted while rivals try its lock
+	untracked bool // the nodes report no change to a key
 }
 
 func newModelScenario(seed uint64) modelScenario {
@@ -71,6 +74,7 @@ func newModelScenario(seed uint64) modelScenario {
 	if !s.down && !s.slow && r.chance(0.25) { // one node has no minority that could fail
 		s.nodes = 1
 	}
+	s.untracked = r.chance(0.25)
 	return s
 }
 
@@ -101,9 +105,17 @@ func newEmptyRestartScenario(seed uint64) modelScenario {
 	return s
 }
 
+// newDeletionScenario returns a scenario in which one node after another loses the key of a long lease.
+func newDeletionScenario(seed uint64) modelScenario {
+	s := newModelScenario(seed)
+	s.deletions, s.callers, s.names = true, 0, s.names[:1]
+	s.down, s.slow, s.restarts, s.erasures, s.stream = false, false, false, false, false
+	return s
+}
+
 // ttls returns the TTLs of acquisitions. Callers extend a lock by up to twice its TTL.
 func (s modelScenario) ttls() []time.Duration {
-	if s.empty {
+	if s.empty || s.deletions {
 		return []time.Duration{modelRestartTTL}
 	}
 	return slices.DeleteFunc(slices.Clone(modelTTLs), func(ttl time.Duration) bool { return s.guards && 2*ttl > modelGuard })

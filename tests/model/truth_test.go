@@ -51,6 +51,9 @@ func (m *lockModel) sampleLocked() {
 			}
 		}
 		m.noteDisplacementLocked(copies)
+		if h != nil {
+			m.updateProofLocked(h)
+		}
 	}
 }
 
@@ -84,6 +87,7 @@ func (m *lockModel) erase(name string, nodes []int) {
 			m.nodes[i].Delete(name)
 			m.log.printf("%v: erased on %v", h, m.nodes[i])
 			h.erased = true
+			m.expectReportLocked(h, i)
 		}
 	}
 	m.checkDeadlineLocked(h)
@@ -101,6 +105,9 @@ func (m *lockModel) lose(i int, feature string, fault func(*redlocktest.Node)) {
 			// During a release, the copies that are left no longer show whether there was a quorum.
 			h.erased, h.quorumLost = true, h.quorumLost || h.released
 			m.log.count(feature + " under a holder")
+			if feature == "flush" {
+				m.expectReportLocked(h, i)
+			}
 		}
 	}
 	m.mu.Unlock()
@@ -185,7 +192,7 @@ func (m *lockModel) wasExtendedInReleaseLocked(h *modelHold, call *modelCall) bo
 }
 
 // checkLossReported checks err, the result of an operation on h that began at start. It must
-// wrap ErrLost if the nodes that the client could reach have lacked the key since then.
+// wrap ErrLost if the nodes that the client could reach have lacked the key since then, or have served a rival.
 func (m *lockModel) checkLossReported(op string, h *modelHold, start time.Duration, err error) {
 	p := h.call.process
 	if p.closing.Load() || p.hasPausedSince(start-modelSettle) {
@@ -197,7 +204,7 @@ func (m *lockModel) checkLossReported(op string, h *modelHold, start time.Durati
 	var lacking []int
 	for i := range m.nodes {
 		reachable := m.failedUntil[i] <= max(start-modelSettle, 0) && health[i].State == redlock.NodeUp && health[i].Since.Before(m.log.start.Add(start))
-		if reachable && m.storedAt[modelCopy{i, h.call.name, h.value}] < start {
+		if reachable && m.hasLackedKeyLocked(h, i, start) {
 			lacking = append(lacking, i+1)
 		}
 	}
@@ -205,16 +212,19 @@ func (m *lockModel) checkLossReported(op string, h *modelHold, start time.Durati
 		return
 	}
 	m.log.count("loss proved by " + op)
+	if h.rivalNodes != nil {
+		m.log.count("rival found by " + op)
+	}
 	if !errors.Is(err, redlock.ErrLost) {
-		m.log.failf("true loss", "%s of %v returned %+v, but nodes %v have lacked the key since before %v", op, h, err, lacking, start)
+		m.log.failf("true loss", "%s of %v returned %+v, but nodes %v have lacked the key or served a rival before %v", op, h, err, lacking, start)
 	}
 }
 
-// hasLostQuorum reports whether erased keys have left h without a quorum, as far as its client can know.
+// hasLostQuorum reports whether h may have been without a quorum, as far as its client can know.
 func (m *lockModel) hasLostQuorum(h *modelHold) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return h.quorumLost || h.seemsLost
+	return h.quorumLost || h.seemsLost || h.mayBeLost
 }
 
 // needsUnconfirmedRepairLocked reports whether h lacks a quorum without the nodes that have failed since they

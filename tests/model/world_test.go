@@ -95,6 +95,9 @@ func (w *modelWorld) runActors() {
 	if w.scenario.stale || w.scenario.erasures {
 		actors.Go(w.changeKeys)
 	}
+	if w.scenario.deletions {
+		actors.Go(w.deleteUnderHolders)
+	}
 	if w.scenario.guards {
 		actors.Go(w.loseData)
 	}
