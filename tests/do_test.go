@@ -310,7 +310,7 @@ func TestARunReportsALossThatOnlyItsReleaseReveals(t *testing.T) {
 	} {
 		for _, method := range []string{"Do", "TryDo", "DoAll", "TryDoAll"} {
 			for _, result := range []error{nil, io.EOF} {
-				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				withUntrackedFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					one := func(_ context.Context, l *redlock.Lock) error {
 						time.Sleep(8 * time.Second)
 						test.job(c, l)

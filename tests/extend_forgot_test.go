@@ -138,7 +138,7 @@ func TestARepairReportsALossOnlyIfTheKeyCannotHaveExpired(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var repairs repairLog
-			withFixture(t, 3, repairs.options(), func(t *testing.T, f *fixture) {
+			withUntrackedFixture(t, 3, repairs.options(), func(t *testing.T, f *fixture) {
 				c := repairCase{fixture: f, lock: f.held(ttl), faulty: f.nodes[2]}
 				synctest.Wait()
 

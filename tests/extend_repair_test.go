@@ -14,7 +14,7 @@ import (
 
 func TestAnExtensionRepairsAMinorityThatLostTheKey(t *testing.T) {
 	for _, forgetful := range []int{1, 2} {
-		withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
+		withUntrackedFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(time.Second)
 			for _, n := range c.nodes[:forgetful] {
 				n.Forget()
@@ -61,7 +61,7 @@ func TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode(t *testing.T) {
 func TestAShortExtensionRepairsANodeForTheRestOfTheLock(t *testing.T) {
 	for name, latency := range map[string]time.Duration{"denial before the quorum": 0, "denial after the quorum": 10 * ms} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			withUntrackedFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock, forgetful := c.held(time.Hour), c.nodes[2]
 				time.Sleep(time.Minute)
 				c.each(func(n *redlocktest.Node) { n.Slow(ms) })

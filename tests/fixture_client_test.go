@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testkit/untracked"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -35,6 +37,29 @@ func withFixture(t *testing.T, count int, opts *redlock.Options, test func(t *te
 		nodes := redlocktest.Nodes(count)
 		test(t, &fixture{t, nodes, redlocktest.NewClient(t, nodes, opts)})
 	})
+}
+
+// withUntrackedFixture is like withFixture, but with an untrackedClient.
+func withUntrackedFixture(t *testing.T, count int, opts *redlock.Options, test func(t *testing.T, c *fixture)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(count)
+		test(t, &fixture{t, nodes, untrackedClient(t, nodes, opts)})
+	})
+}
+
+// untrackedClient is like redlocktest.NewClient, but its nodes report no change to a key. A holder therefore
+// finds a loss only at its next command, as it does with custom nodes or RESP2.
+func untrackedClient(t *testing.T, nodes []*redlocktest.Node, opts *redlock.Options) *redlock.Client {
+	t.Helper()
+	own := *cmp.Or(opts, &redlock.Options{})
+	own.NodeTimeout = cmp.Or(own.NodeTimeout, nodeTimeout)
+	own.RetryFor = cmp.Or(own.RetryFor, -1)
+
+	client, err := redlock.NewFrom(untracked.Conns(nodes), &own)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
 }
 
 // instant is a duration that is long enough for a handoff after orderHandoffs, and far shorter than

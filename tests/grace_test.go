@@ -176,7 +176,7 @@ func TestAWaiterHoldsBackIfOneRestartHasDisplacedTheHolder(t *testing.T) {
 
 func TestAWaiterHoldsBackForAKeyOnANodeThatRestartedEarlier(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{Polling: true}, func(t *testing.T, c *fixture) {
-		mustAcquire(t, c.contender("holder"), jobTTL)
+		mustAcquire(t, untrackedClient(t, c.nodes, &redlock.Options{Owner: "holder"}), jobTTL)
 		standby := startStandby(t, c.client)
 		restartEmpty(20*ms, c.nodes[0])
 		time.Sleep(500 * ms) // the holder repairs that node
@@ -190,7 +190,7 @@ func TestAWaiterHoldsBackForAKeyOnANodeThatRestartedEarlier(t *testing.T) {
 func TestAWaiterHoldsBackIfTheDisplacedHoldersLastNodeGoesDownToo(t *testing.T) {
 	for voter := range 2 {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-			mustAcquire(t, c.contender("holder"), jobTTL)
+			mustAcquire(t, untrackedClient(t, c.nodes, &redlock.Options{Owner: "holder"}), jobTTL)
 			standby := startStandby(t, c.client)
 			time.Sleep(7 * time.Second) // the waiter now polls rarely
 			c.nodes[2].Forget()

@@ -238,7 +238,7 @@ func TestSuspectIsAskedWhenAnotherNodeIsSilent(t *testing.T) {
 }
 
 func TestExtensionAsksTheSuspectWhoseVoteMatters(t *testing.T) {
-	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+	withUntrackedFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		hung(t, c)
 		c.nodes[0].Forget()

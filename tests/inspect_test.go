@@ -14,7 +14,7 @@ import (
 )
 
 func TestLookNamesTheHolderAndTakesNothing(t *testing.T) {
-	withFixture(t, 5, &redlock.Options{Owner: "worker-1:77", KeyPrefix: "p:"}, func(t *testing.T, c *fixture) {
+	withUntrackedFixture(t, 5, &redlock.Options{Owner: "worker-1:77", KeyPrefix: "p:"}, func(t *testing.T, c *fixture) {
 		other := redlocktest.NewClient(t, c.nodes, &redlock.Options{KeyPrefix: "p:"})
 		seen, err := other.Look(t.Context(), lockName)
 		require.NoError(t, err)

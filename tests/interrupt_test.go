@@ -65,7 +65,7 @@ var interruptions = map[string]interruption{
 	}},
 	"outer lock lost": {stops: true, effects: cancelEffects, prepare: func(c *stepCase) func() {
 		nodes := redlocktest.Nodes(1)
-		outer := mustAcquire(c.t, redlocktest.NewClient(c.t, nodes, nil), stepTTL)
+		outer := mustAcquire(c.t, untrackedClient(c.t, nodes, nil), stepTTL) // Extend finds the loss
 		c.ctx, _ = outer.Context(c.ctx)
 		nodes[0].Forget()
 		return func() { _ = outer.Extend(ctx, stepTTL) }

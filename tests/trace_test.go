@@ -201,7 +201,6 @@ func TestATracedRepairReportsWhetherTheNodeHadLostTheKey(t *testing.T) {
 		time.Sleep(time.Second)
 		assert.Equal(t, []bool{false}, forgot)
 		c.nodes[2].Forget()
-		require.NoError(t, lock.Extend(t.Context(), time.Minute))
 		time.Sleep(time.Second)
 		assert.Equal(t, []bool{false, true}, forgot)
 		require.NoError(t, lock.Release(t.Context()))

@@ -141,13 +141,13 @@ func (s *teller) anotherHolds() {
 	s.settle()
 }
 
-// aNodeForgets flushes a node while the lock is held. The next extension repairs the key.
+// aNodeForgets flushes a node while the lock is held. The holder repairs the key, and later extends it.
 func (s *teller) aNodeForgets() {
 	lock := s.acquire(s.client, 30*time.Second)
 	time.Sleep(time.Second)
 	s.nodes[0].Forget()
-	s.expect(lock.Extend(context.Background(), 30*time.Second), nil)
 	time.Sleep(time.Second)
+	s.expect(lock.Extend(context.Background(), 30*time.Second), nil)
 	s.release(lock)
 	s.settle()
 }
