@@ -160,6 +160,22 @@ func TestAFirstSETThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
 	}
 }
 
+func TestANodeWhoseRepairIsWaitingCountsTowardALoss(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		lock := c.held(jobTTL)
+		c.nodes[0].Forget()
+		c.nodes[0].Slow(20 * ms)
+
+		// The first extension causes a repair, which must wait for the second.
+		require.NoError(t, lock.Extend(t.Context(), jobTTL))
+		require.NoError(t, lock.Extend(t.Context(), jobTTL))
+		time.Sleep(30 * ms)
+
+		c.nodes[1].Forget()
+		requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), jobTTL))
+	})
+}
+
 func TestANodeThatDoesNotAnswerProvesNoRepair(t *testing.T) {
 	withHiddenRival(t, (*embedded.Node).Forget, fate{cut: true}, func(t *testing.T, n *network, lock *redlock.Lock) {
 		time.Sleep(time.Second)

@@ -16,7 +16,7 @@ var lossMutants = []Mutant{
 	},
 	{
 		Name: "lost-with-a-quorum", Breaks: "a lock is reported lost although exactly a quorum of nodes still has its key",
-		Edits:  []Edit{{"Round.support", "(r.no | r.token.Unproven()).Len()", "hit((r.no | r.token.Unproven()).Len()) - 1"}},
+		Edits:  []Edit{{"Round.support", "r.lacking().Len()", "hit(r.lacking().Len()) - 1"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -21,7 +21,7 @@ var trackingMutants = []Mutant{
 	},
 	{
 		Name: "extension-trusts-repair", Breaks: "an unproven node does not count toward a loss in an extension, so a repair hides a rival",
-		Edits:  []Edit{{"Round.support", "(r.no | r.token.Unproven()).Len()", "hit(r.no.Len())"}},
+		Edits:  []Edit{{"Round.lacking", "r.token.Unproven()", "hit(r.token.Unproven())&0"}},
 		Trials: byTest("TestAnExtensionAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
 	},
 	{

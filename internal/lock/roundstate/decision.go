@@ -59,7 +59,7 @@ func (r *Round) isSettled() bool {
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
 		won, lost := r.Outcome()
-		if mayLose := (r.no | r.token.Unproven() | r.awaited).Len() > len(r.token.slots)-r.Need; mayLose {
+		if mayLose := (r.lacking() | r.awaited).Len() > len(r.token.slots)-r.Need; mayLose {
 			return lost
 		}
 		return won && !lacksEssential || !mayWin
@@ -98,8 +98,11 @@ func (r *Round) support() (confirmed, possible int) {
 	if r.Goal == Release {
 		return r.token.census()
 	}
-	return r.yes.Len(), len(r.token.slots) - (r.no | r.token.Unproven()).Len()
+	return r.yes.Len(), len(r.token.slots) - r.lacking().Len()
 }
+
+// lacking returns the nodes that count toward a loss.
+func (r *Round) lacking() nodeset.Mask { return r.no | r.awaitingRepair | r.token.Unproven() }
 
 // Outcome reports whether the round is won, and whether so many nodes lacked the key that no quorum
 // can have held it. A round can be both won and lost. After a release, the key is then gone, but it was gone

@@ -54,6 +54,8 @@ type Round struct {
 	pending nodeset.Mask
 	// overdue are the nodes that the round does not await beyond its deadline. It only grows.
 	overdue nodeset.Mask
+	// awaitingRepair are the nodes that were not asked because a repair was waiting, so they lacked the key.
+	awaitingRepair nodeset.Mask
 
 	// Each flag changes at most once, from false to true.
 	expired        bool // the deadline has passed; see Expire

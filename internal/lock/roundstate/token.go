@@ -119,15 +119,23 @@ func (t *Token) submit(out []Action, r *Round, i int, delayed bool) []Action {
 	}
 	if s.next != nil {
 		if r.Yields || priority(s.next.Op) > priority(r.Op) {
-			return append(out, r.action(Withdraw, i))
+			return append(out, r.giveWayTo(s.next, i))
 		}
-		out = append(out, s.next.action(Withdraw, i))
+		out = append(out, s.next.giveWayTo(r, i))
 	}
 	s.next = r
 	if r.Op.Deletes() { // if the current request is unsent, r need not wait for it
 		out = append(out, s.current.action(Withdraw, i))
 	}
 	return out
+}
+
+// giveWayTo withdraws r's request to node i, because only the request of other can wait there.
+func (r *Round) giveWayTo(other *Round, i int) Action {
+	if other.Op == node.OpHeal {
+		r.awaitingRepair |= nodeset.Bit(i)
+	}
+	return r.action(Withdraw, i)
 }
 
 // dispatch makes r's request current on node i.
