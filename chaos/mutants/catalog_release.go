@@ -37,7 +37,7 @@ var releaseMutants = []Mutant{
 	},
 	{
 		Name: "release-lies", Breaks: "a release returns nil although the lock had expired or nodes had lost its key",
-		Edits:  []Edit{{"Lock.deleteKey", "!late && found.Verdict == lockkey.Held", "found.Verdict != lockkey.Unknown && hit(true)"}},
+		Edits:  []Edit{{"Lock.deleteKey", "late == nil && found.Verdict == lockkey.Held", "found.Verdict != lockkey.Unknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckResult},
 	},
 	{
@@ -47,7 +47,7 @@ var releaseMutants = []Mutant{
 	},
 	{
 		Name: "margin-is-lost", Breaks: "a release within StopMargin of the expiry reports the lock as lost",
-		Edits:  []Edit{{"Lock.releaseOnce", "l.lease.End", "hit(l.lease.LostAt)"}},
+		Edits:  []Edit{{"Lock.lateReasonLocked", "l.lease.End", "hit(l.lease.LostAt)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
@@ -58,7 +58,7 @@ var releaseMutants = []Mutant{
 	},
 	{
 		Name: "denial-forgotten", Breaks: "a release returns nil although an extension had found the lock lost",
-		Edits:  []Edit{{"Lock.releaseOnce", "l.denied", "l.denied && hit(false)"}},
+		Edits:  []Edit{{"Lock.lateReasonLocked", "l.denied", "l.denied && hit(false)"}},
 		Trials: byTest("TestReleaseReportsALossThatAnExtensionDetected"), Killers: []string{killTest},
 	},
 	{
