@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/node"
 )
 
 // These tests follow the last sentence of the rule Confirm in docs/algorithm.md: a repair must not hide a
@@ -142,14 +143,21 @@ func TestDetachAfterARepairReportsAHiddenRival(t *testing.T) {
 	})
 }
 
-func TestAFirstSETThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
+func TestARepairThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
 	for name, ask := range map[string]func(context.Context, *redlock.Lock) error{
 		"Extend":  func(ctx context.Context, l *redlock.Lock) error { return l.Extend(ctx, jobTTL) },
 		"Release": func(ctx context.Context, l *redlock.Lock) error { return l.Release(ctx) },
 	} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-			c.nodes[2].DeliverLate(1, 100*ms)
-			lock := c.held(jobTTL)
+			occupy("loser", ms, c.nodes[2])
+			lock := mustAcquire(t, c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
+				if r.Op == node.OpHeal {
+					c.nodes[i].DeliverLate(1, 100*ms)
+				}
+				conn.Send(r)
+			}), jobTTL)
+			time.Sleep(2 * ms)
+			require.NoError(t, lock.Extend(t.Context(), jobTTL))
 
 			c.nodes[1].Forget()
 			require.True(t, runsAsRival(t, c.contender("rival")))

@@ -31,7 +31,7 @@ var trackingMutants = []Mutant{
 	},
 	{
 		Name: "failure-proves-repair", Breaks: "a node that fails to answer counts toward the quorum that proves a repair",
-		Edits:  []Edit{{"Round.Answer", "a.Vote == node.VoteYes", "a.Vote == node.VoteYes || a.Vote.Failed() && hit(r.Goal == Check)"}},
+		Edits:  []Edit{{"Token.prove", "a.Vote != node.VoteYes", "a.Vote != node.VoteYes && !(a.Vote.Failed() && hit(r.Goal == Check))"}},
 		Trials: byTest("TestANodeThatDoesNotAnswerProvesNoRepair"), Killers: []string{killTest},
 	},
 }

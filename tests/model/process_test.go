@@ -152,7 +152,9 @@ type modelLink struct {
 func (l *modelLink) Send(r *node.Request) {
 	command, m := *r.Command, l.process.world.model
 	m.sent(l.process, &command)
-	m.noteGain(&command, l.index)
+	if command.Op == node.OpHeal {
+		m.noteRepair(command.Value, l.index)
+	}
 
 	l.deliver(func() {
 		m.noteContact(l.process, l.index)

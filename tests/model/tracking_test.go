@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/quorumlock/redlock/node"
 )
 
 // This file has the rule Confirm of docs/algorithm.md for losses that close no connection.
@@ -128,32 +126,11 @@ func (m *lockModel) noteRivalLocked(h, rival *modelHold) {
 	}
 }
 
-// noteUnheard runs when the replies to the acquisition of h are due. A node that has failed meanwhile may have
-// the key without the holder's knowledge. The holder cannot tell when it got the key, so its first yes counts
-// like a repair.
-func (m *lockModel) noteUnheard(h *modelHold) {
+// noteRepair records that a repair with the given value is sent to node i.
+func (m *lockModel) noteRepair(value string, i int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i := range m.nodes {
-		h.unheard[i] = m.failedUntil[i] > max(h.since-modelSettle, 0)
-		if h.unheard[i] {
-			h.unproven[i] = h.since - modelSettle // precedes the fault, so that an extension must follow
-		}
-	}
-}
-
-// noteGain runs when c is sent to node i, and records whether c may show the holder that the node has gained
-// its key.
-func (m *lockModel) noteGain(c *node.Command, i int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.holds[modelToken(c.Value)]
-	if h == nil {
-		return
-	}
-
-	isFirstChance := c.Op == node.OpExtend && h.unheard[i] && m.failedUntil[i] > h.unproven[i]
-	if c.Op == node.OpHeal || isFirstChance {
+	if h := m.holds[modelToken(value)]; h != nil {
 		h.unproven[i] = m.log.now()
 	}
 }
@@ -186,11 +163,9 @@ func (m *lockModel) updateProofLocked(h *modelHold) {
 	if isYoung || witnesses < m.scenario.quorum() || h.call.process.hasPausedSince(start) {
 		return
 	}
-	for i, askedAt := range h.unproven {
-		hasAnswered := !h.unheard[i] || m.failedUntil[i] <= askedAt
-		if hasAnswered && max(askedAt, h.missingAt[i]) < start && m.isHealthyLocked(i, start) {
+	for i, repairedAt := range h.unproven {
+		if max(repairedAt, h.missingAt[i]) < start && m.isHealthyLocked(i, start) {
 			delete(h.unproven, i)
-			delete(h.unheard, i)
 		}
 	}
 }

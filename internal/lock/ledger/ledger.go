@@ -260,10 +260,10 @@ func (e *Entry) Expired() { e.excuses = always }
 // Touched reports whether a SET may have reached the node.
 func (e *Entry) Touched() bool { return e.key != untouched }
 
-// MayGain reports whether our value would be new on the node: it has lost the key, or has yet to get it from
-// an open SET or from its queue.
+// MayGain reports whether our value would be new on the node: it has lost the key, or can get it only from
+// its queue.
 func (e *Entry) MayGain() bool {
-	return e.key == lost || e.key == requested && (e.queued || e.open > 0)
+	return e.key == lost || e.key == requested && e.queued && e.open == 0
 }
 
 // MayBeSet reports whether the node holds our value, or an open SET may have created it.

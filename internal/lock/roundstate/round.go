@@ -110,9 +110,7 @@ func (r *Round) Answer(out []Action, a Answer) ([]Action, Receipt) {
 	}
 	r.pending &^= nodeset.Bit(a.Node)
 	r.Deferred &= r.pending
-	if a.Vote == node.VoteYes {
-		receipt.Gained = r.token.prove(r, a.Node)
-	}
+	receipt.Gained = r.token.prove(r, a)
 	out, effect := r.token.record(out, r, a)
 	receipt.Restored = effect.Again
 	if receipt.Counted {

@@ -1,8 +1,10 @@
 package cluster_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,13 +83,17 @@ func TestTheTrackingFollowsAMigratedKey(t *testing.T) {
 func TestALockOnThreeClustersSurvivesARollingRestartOfItsMasters(t *testing.T) {
 	t.Parallel()
 	clusters := startClusters(t, clusterConfig{}, clusterConfig{masters: 1}, clusterConfig{masters: 1})
-	client := openClient(t, redlock.Options{}, clusters[0].url(), clusters[1].url(), clusters[2].url())
+	var repairs atomic.Int64
+	trace := &redlock.Trace{Repaired: func(context.Context, redlock.RepairedInfo) { repairs.Add(1) }}
+	client := openClient(t, redlock.Options{Trace: trace}, clusters[0].url(), clusters[1].url(), clusters[2].url())
 	lock := client.hold(clusters[0].nameIn(0, "job"))
 
-	for _, c := range clusters {
+	for i, c := range clusters {
+		waitUntil(t, "the master has the key", func() bool { return c.masters[0].stores(lock) })
 		c.masters[0].Down()
 		c.masters[0].Up() // without persistence
-		waitUntil(t, "the master has the key again", func() bool { return c.masters[0].stores(lock) })
+		waitUntil(t, "the holder has repaired the master", func() bool { return repairs.Load() > int64(i) })
+		require.NoError(t, lock.Extend(t.Context(), longTTL)) // confirms the repair before the next restart
 	}
 	assert.NoError(t, lock.Release(t.Context()))
 }

@@ -66,12 +66,12 @@ func openClient(t *testing.T, opts redlock.Options, urls ...string) *testClient 
 	if opts.NodeTimeout == 0 {
 		opts.NodeTimeout = fixture.Timeout
 	}
-	opts.Trace = &redlock.Trace{NodeChanged: func(h redlock.NodeHealth) {
+	opts.Trace = redlock.Traces(opts.Trace, &redlock.Trace{NodeChanged: func(h redlock.NodeHealth) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.changes = append(c.changes, h)
 		t.Log("health changed:", h)
-	}}
+	}})
 	var err error
 	c.Client, err = redlock.Open(urls, &opts)
 	require.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 func (x *index) provenKeys(b *history.Belief, at time.Duration) (proven []history.Key) {
 	for _, k := range x.keysByToken()[b.Token] {
 		isProvenIn := func(s history.Span) bool { return s.To <= at && x.hasQuorumFor(b, &k, proven, s) }
-		if !x.Tracks || !x.isRepaired(b, &k) || slices.ContainsFunc(x.proofPeriods(&k), isProvenIn) {
+		if !x.Tracks || !x.isRepaired(b, &k) || slices.ContainsFunc(x.proofPeriods(b, &k), isProvenIn) {
 			proven = append(proven, k)
 		}
 	}
@@ -32,11 +32,12 @@ func (x *index) isRepaired(b *history.Belief, k *history.Key) bool {
 }
 
 // proofPeriods returns the periods in which the holder of the repaired key k must confirm its lock: after
-// the repair, and after each later fault.
-func (x *index) proofPeriods(k *history.Key) []history.Span {
-	periods := []history.Span{{From: k.From, To: k.From + confirmRounds*x.Timeout}}
+// the repair, and after each later fault. A lock that is younger than trackAfter puts that off.
+func (x *index) proofPeriods(b *history.Belief, k *history.Key) []history.Span {
+	first := max(k.From, b.From+trackAfter)
+	periods := []history.Span{{From: first, To: first + confirmRounds*x.Timeout}}
 	for i := range x.Faults {
-		if end := x.Faults[i].To + time.Microsecond; end > k.From { // the nodes of one step recover nanoseconds apart
+		if end := x.Faults[i].To + time.Microsecond; end > first { // the nodes of one step recover nanoseconds apart
 			periods = append(periods, history.Span{From: end, To: end + x.reconnectLimit()})
 		}
 	}
