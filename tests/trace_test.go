@@ -191,18 +191,16 @@ func TestAnUnansweredRequestIsTracedOnce(t *testing.T) {
 // The first repair replaces another owner's expired key, so Forgot must be false. The second repair
 // follows a data loss on the node.
 func TestATracedRepairReportsWhetherTheNodeHadLostTheKey(t *testing.T) {
-	var forgot []bool
-	trace := &redlock.Trace{Repaired: func(_ context.Context, i redlock.RepairedInfo) { forgot = append(forgot, i.Forgot) }}
-	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
+	var log repairLog
+	withFixture(t, 3, log.options(), func(t *testing.T, c *fixture) {
 		occupy("somebody", time.Second, c.nodes[2])
 		lock := c.held(time.Minute)
 		time.Sleep(2 * time.Second)
 		require.NoError(t, lock.Extend(t.Context(), time.Minute))
 		time.Sleep(time.Second)
-		assert.Equal(t, []bool{false}, forgot)
 		c.nodes[2].Forget()
 		time.Sleep(time.Second)
-		assert.Equal(t, []bool{false, true}, forgot)
 		require.NoError(t, lock.Release(t.Context()))
 	})
+	assert.Equal(t, []bool{false, true}, log.forgot)
 }
