@@ -24,8 +24,9 @@ var keyLosses = map[string]func(*testing.T, fleet){
 	"flush":  func(t *testing.T, f fleet) { f.do(t, "FLUSHALL") },
 	"delete": func(t *testing.T, f fleet) { f.do(t, "DEL lock") },
 	"eviction": func(t *testing.T, f fleet) {
-		f.do(t, "CONFIG SET maxmemory-policy volatile-ttl maxmemory 1")
-		f.do(t, "CONFIG SET maxmemory 0")
+		for _, s := range f {
+			require.NoError(t, s.Evict())
+		}
 	},
 }
 
@@ -45,10 +46,7 @@ func (f fleet) startLongJob(t *testing.T) (holder *call, value string) {
 // awaitTracking waits until every server has the key "lock" and tracks a key.
 func (f fleet) awaitTracking(t *testing.T) {
 	t.Helper()
-	isUntracked := func(s *process.Server) bool {
-		stats, err := s.Do("INFO", "stats")
-		return err != nil || !strings.Contains(stats.(string), "tracking_total_keys:1\r")
-	}
+	isUntracked := func(s *process.Server) bool { return !s.Tracks(1) }
 	eventually(t, "the key is tracked", func() bool { return f.holds(t, "lock") == len(f) && !slices.ContainsFunc(f, isUntracked) })
 }
 

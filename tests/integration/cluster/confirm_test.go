@@ -52,7 +52,7 @@ func checkReportedLosses(t *testing.T, c *testCluster) {
 	other := client.hold(c.nameIn(1, "other"))
 	for name, lose := range fixture.ReportedLosses {
 		lock := client.hold(c.nameIn(0, name))
-		waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Tracks(1) })
+		waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Process.Tracks(1) })
 
 		began := time.Now()
 		lose(c.masters[0].Server, lock.Name())
@@ -68,12 +68,12 @@ func TestTheTrackingFollowsAMigratedKey(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterConfig{})
 	lock := openClient(t, redlock.Options{}, c.url()).hold(c.nameIn(0, "job"))
-	waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Tracks(1) })
+	waitUntil(t, "the master tracks the key", func() bool { return c.masters[0].Process.Tracks(1) })
 
 	migration := c.beginMigration(lock.Name(), c.masters[0], c.masters[1])
 	migration.move(lock.Name())
 	migration.finish()
-	waitUntil(t, "the new master tracks the key", func() bool { return c.masters[1].Tracks(1) })
+	waitUntil(t, "the new master tracks the key", func() bool { return c.masters[1].Process.Tracks(1) })
 	require.NoError(t, lock.Err())
 
 	c.masters[1].Do("DEL", lock.Name())

@@ -28,7 +28,7 @@ import (
 func awaitTracking(t *testing.T, count int, masters ...master) {
 	t.Helper()
 	for _, m := range masters {
-		eventually(t, bound, fmt.Sprintf("%v tracks %d keys", m, count), func() bool { return m.Tracks(count) })
+		eventually(t, bound, fmt.Sprintf("%v tracks %d keys", m, count), func() bool { return m.Process.Tracks(count) })
 	}
 }
 
@@ -159,7 +159,7 @@ func checkReleasesLeaveNoTrackedKey(t *testing.T, m master, count int) {
 		}
 		require.NoError(t, lock.Release(t.Context()))
 	}
-	assert.True(t, m.Tracks(0), m.Do("INFO", "stats"))
+	assert.True(t, m.Process.Tracks(0), m.Do("INFO", "stats"))
 }
 
 func TestAHolderNoticesLossesAfterASentinelFailover(t *testing.T) {
