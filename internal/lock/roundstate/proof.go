@@ -6,8 +6,8 @@ import (
 )
 
 // A repair follows a check that has found a quorum, but a second node can lose the key in between. A rival
-// can then acquire and release the lock before the repair arrives, and the repaired node would hide that. So
-// would a node that gains the key from its queue.
+// can then acquire and release the lock before the repair arrives, and the repaired node would hide that. A node
+// that gains the key from its queue would hide it too.
 //
 // Such a node is therefore unproven until a quorum of other nodes has said yes to later checks. Meanwhile
 // its yes can win a round, but it counts toward a loss as if it still lacked the key.
@@ -15,7 +15,7 @@ import (
 // The acquisition's own SET is no gain, even if its reply is late or lost. It has almost always run in time, and
 // one slow reply would otherwise make the lock depend on all its other nodes.
 
-// A proof records which nodes have gained the key of a held lock, until others have vouched for that time.
+// A proof records which nodes have gained the key of a held lock, until a quorum of other nodes confirms the key.
 type proof struct {
 	isHeld    bool         // see Token.Hold
 	gains     uint32       // how often a node has gained the key
