@@ -143,11 +143,14 @@ func TestDetachAfterARepairReportsAHiddenRival(t *testing.T) {
 	})
 }
 
+// finalChecks are the calls that tell a holder whether it has had the lock throughout.
+var finalChecks = map[string]func(context.Context, *redlock.Lock) error{
+	"Extend":  func(ctx context.Context, l *redlock.Lock) error { return l.Extend(ctx, jobTTL) },
+	"Release": func(ctx context.Context, l *redlock.Lock) error { return l.Release(ctx) },
+}
+
 func TestARepairThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
-	for name, ask := range map[string]func(context.Context, *redlock.Lock) error{
-		"Extend":  func(ctx context.Context, l *redlock.Lock) error { return l.Extend(ctx, jobTTL) },
-		"Release": func(ctx context.Context, l *redlock.Lock) error { return l.Release(ctx) },
-	} {
+	for name, ask := range finalChecks {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			occupy("loser", ms, c.nodes[2])
 			lock := mustAcquire(t, c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
@@ -164,6 +167,29 @@ func TestARepairThatArrivesAfterItsTimeoutHidesNoRival(t *testing.T) {
 			time.Sleep(200 * ms)
 			require.Equal(t, 2, c.holding(lock))
 			assert.ErrorIs(t, ask(t.Context(), lock), redlock.ErrLost, name)
+		})
+	}
+}
+
+// The winner of an early attempt is still in the queue, so the rival's release reserves the key for it.
+func TestAReservationHidesNoRival(t *testing.T) {
+	for name, ask := range finalChecks {
+		withHeldLock(t, func(t *testing.T, c *earlyCase) {
+			waiter := c.wait(t.Context(), c.client(t, nil))
+			queueNode, others := c.announce()
+			for _, server := range others {
+				server.Delete(lockName)
+			}
+			got := <-waiter
+			require.NoError(t, got.err)
+
+			c.servers[queueNode].Delete(lockName)
+			others[0].Forget()
+			require.True(t, runsAsRival(t, bypassingClient(t, c.network)))
+			time.Sleep(instant)
+			value, _ := c.servers[queueNode].Get(lockName)
+			require.True(t, strings.HasPrefix(value, got.lock.Token()))
+			assert.ErrorIs(t, ask(t.Context(), got.lock), redlock.ErrLost, name)
 		})
 	}
 }

@@ -30,6 +30,11 @@ var trackingMutants = []Mutant{
 		Trials: byTest("TestAReleaseAfterARepairReportsAHiddenRival"), Killers: []string{killTest},
 	},
 	{
+		Name: "reservation-is-trusted", Breaks: "a node that gets the key from its queue is not unproven, so it hides a rival",
+		Edits:  []Edit{{"Entry.MayGain", "e.open == 0", "e.open == 0 && hit(false)"}},
+		Trials: byTest("TestAReservationHidesNoRival"), Killers: []string{killTest},
+	},
+	{
 		Name: "failure-proves-repair", Breaks: "a node that fails to answer counts toward the quorum that proves a repair",
 		Edits:  []Edit{{"Token.prove", "a.Vote != node.VoteYes", "a.Vote != node.VoteYes && !(a.Vote.Failed() && hit(r.Goal == Check))"}},
 		Trials: byTest("TestANodeThatDoesNotAnswerProvesNoRepair"), Killers: []string{killTest},
