@@ -194,6 +194,25 @@ func TestAReservationHidesNoRival(t *testing.T) {
 	}
 }
 
+func TestAKeyThatReturnsFromASnapshotAfterItsDenialHidesNoRival(t *testing.T) {
+	for name, ask := range finalChecks {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			lock := c.held(jobTTL)
+			time.Sleep(ms)
+			value, left, _ := c.nodes[0].Get(lockName)
+			occupy("loser", 10*ms, c.nodes[0]) // prevents the repair
+			require.NoError(t, lock.Extend(t.Context(), jobTTL))
+
+			time.Sleep(20 * ms)
+			c.nodes[1].Forget()
+			require.True(t, runsAsRival(t, c.contender("rival")))
+			time.Sleep(ms)
+			c.nodes[0].Set(lockName, value, left)
+			assert.ErrorIs(t, ask(t.Context(), lock), redlock.ErrLost, name)
+		})
+	}
+}
+
 func TestANodeWhoseRepairIsWaitingCountsTowardALoss(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(jobTTL)

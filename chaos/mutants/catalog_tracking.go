@@ -35,6 +35,11 @@ var trackingMutants = []Mutant{
 		Trials: byTest("TestAReservationHidesNoRival"), Killers: []string{killTest},
 	},
 	{
+		Name: "returned-key-is-trusted", Breaks: "a node that has the key again after denying it is not unproven, so it hides a rival",
+		Edits:  []Edit{{"Entry.MayGain", "e.key == lost", "e.key == lost && hit(false)"}},
+		Trials: byTest("TestAKeyThatReturnsFromASnapshotAfterItsDenialHidesNoRival"), Killers: []string{killTest},
+	},
+	{
 		Name: "failure-proves-repair", Breaks: "a node that fails to answer counts toward the quorum that proves a repair",
 		Edits:  []Edit{{"Token.prove", "a.Vote != node.VoteYes", "a.Vote != node.VoteYes && !(a.Vote.Failed() && hit(r.Goal == Check))"}},
 		Trials: byTest("TestANodeThatDoesNotAnswerProvesNoRepair"), Killers: []string{killTest},

@@ -9,32 +9,47 @@ import (
 
 // provenKeys returns the keys of b that its holder can rely on at the given time, sorted by their start.
 //
-// A second node can lose the key while a repair is in flight, and a rival can run meanwhile. By the rule
-// Confirm, a repaired key therefore counts as missing until the holder has found a quorum of other keys.
-// provenKeys omits a repaired key only if no such quorum has been reachable since the repair.
+// A second node can lose the key before the first has it again, and a rival can run meanwhile. By the rule
+// Confirm, a regained key therefore counts as missing until the holder has found a quorum of other keys.
+// provenKeys omits a regained key only if no such quorum has been reachable since.
 func (x *index) provenKeys(b *history.Belief, at time.Duration) (proven []history.Key) {
 	for _, k := range x.keysByToken()[b.Token] {
 		isProvenIn := func(s history.Span) bool { return s.To <= at && x.hasQuorumFor(b, &k, proven, s) }
-		if !x.Tracks || !x.isRepaired(b, &k) || slices.ContainsFunc(x.proofPeriods(b, &k), isProvenIn) {
+		since, isRegained := x.regainedAt(b, &k)
+		if !x.Tracks || !isRegained || slices.ContainsFunc(x.proofPeriods(b, since), isProvenIn) {
 			proven = append(proven, k)
 		}
 	}
 	return proven
 }
 
-func (x *index) isRepaired(b *history.Belief, k *history.Key) bool {
+// regainedAt returns when the node of k last got the key from a repair, or had it again after denying it,
+// as after loading a snapshot.
+func (x *index) regainedAt(b *history.Belief, k *history.Key) (at time.Duration, ok bool) {
 	if x.Backend == "wire" { // it does not record which command has set a key
-		return k.From > b.From
+		return k.From, k.From > b.From
 	}
-	return slices.ContainsFunc(x.Events, func(e history.Event) bool {
-		return e.At == k.From && e.Kind == history.Kept && e.Node == k.Node && e.Token == k.Token && e.Text == history.AHeal
-	})
+
+	var hadKey, hasDenied bool
+	for i := range x.Events {
+		switch e := &x.Events[i]; {
+		case e.At > k.From || e.Node != k.Node || e.Token != k.Token:
+		case e.Kind == history.Missing:
+			hasDenied = hadKey
+		case e.Kind == history.Kept:
+			if hasDenied || e.Text == history.AHeal {
+				at, ok = e.At, true
+			}
+			hadKey, hasDenied = true, false
+		}
+	}
+	return at, ok
 }
 
-// proofPeriods returns the periods in which the holder of the repaired key k must confirm its lock: after
-// the repair, and after each later fault. A lock that is younger than trackAfter puts that off.
-func (x *index) proofPeriods(b *history.Belief, k *history.Key) []history.Span {
-	first := max(k.From, b.From+trackAfter)
+// proofPeriods returns the periods in which a holder must confirm its lock: after a node has regained the
+// key, and after each later fault. A lock that is younger than trackAfter puts that off.
+func (x *index) proofPeriods(b *history.Belief, regained time.Duration) []history.Span {
+	first := max(regained, b.From+trackAfter)
 	periods := []history.Span{{From: first, To: first + confirmRounds*x.Timeout}}
 	for i := range x.Faults {
 		if end := x.Faults[i].To + time.Microsecond; end > first { // the nodes of one step recover nanoseconds apart
@@ -54,7 +69,7 @@ func (x *index) hasQuorumFor(b *history.Belief, k *history.Key, others []history
 
 	count := 0
 	for _, other := range others {
-		if other.Node != k.Node && other.To >= s.To && slices.Contains(healthy, other.Node) {
+		if other.Node != k.Node && other.From <= s.From && other.To >= s.To && slices.Contains(healthy, other.Node) {
 			count++
 		}
 	}

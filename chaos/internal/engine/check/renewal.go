@@ -11,7 +11,7 @@ import (
 //   - a lock that was extended more often, or for longer, than its client allowed;
 //   - a lock without such a limit that was lost although the network was reliable, and during the
 //     preceding TTL either no node had a fault, or a quorum without faults had the key. TTLs below
-//     three times NodeTimeout are excluded, because a few slow replies use them up. Repaired
+//     three times NodeTimeout are excluded, because a few slow replies use them up. Regained
 //     keys count as in [Losses].
 //
 // A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
