@@ -259,7 +259,8 @@ func (r *run) deletesArrive() bool {
 // that arrives after the release creates a key for a whole TTL, which no client can prevent.
 func (r *run) awaitDuplicates() {
 	if r.fault.repeats {
-		r.soon(r.fault.lingers, "all copies are delivered", func() bool {
+		const watchAfter = 250 * time.Millisecond // the commands that start a held lock's watch are copied too
+		r.soon(watchAfter+r.fault.lingers, "all copies are delivered", func() bool {
 			return !slices.ContainsFunc(r.proxies, func(p *proxy.Proxy) bool { return p.Kept() > 0 })
 		})
 	}
