@@ -139,7 +139,7 @@ func (m *lockModel) noteRepair(value string, i int) {
 // know. That counts a repaired node until the holder has had the chance to find the key on a quorum of other
 // nodes, because one of those may have lost the key just before the repair arrived.
 func (m *lockModel) updateProofLocked(h *modelHold) {
-	if h.released || h.ended != nil {
+	if h.released { // a lock that has ended at its StopMargin can still be released cleanly
 		return
 	}
 
@@ -160,7 +160,7 @@ func (m *lockModel) updateProofLocked(h *modelHold) {
 	}
 
 	isYoung := start < h.since+modelFirstRepair // such a lock puts off its confirmations
-	if isYoung || witnesses < m.scenario.quorum() || h.call.process.hasPausedSince(start) {
+	if isYoung || h.ended != nil || witnesses < m.scenario.quorum() || h.call.process.hasPausedSince(start) {
 		return
 	}
 	for i, repairedAt := range h.unproven {
