@@ -15,7 +15,8 @@ import (
 //   - an extension that moved the expiry earlier;
 //   - if Header.Watched is set, a lock that was reported lost more than StopMargin (a tenth of the
 //     TTL) before its expiry, although a quorum of nodes had kept the key for NodeTimeout. A key
-//     that a node has regained counts only if a quorum of other keys has been reachable since.
+//     that a node has regained counts only if a quorum of other keys has been reachable since the
+//     key returned.
 //
 // A lock is exempt if its client was paused or had a clock fault between the acquire call and the
 // end of the lock: a paused client notices late, and a clock fault moves the expiry.

@@ -9,14 +9,19 @@ import (
 
 // provenKeys returns the keys of b that its holder can rely on at the given time, sorted by their start.
 //
-// A second node can lose the key before the first has it again, and a rival can run meanwhile. By the rule
-// Confirm, a regained key therefore counts as missing until the holder has found a quorum of other keys.
-// provenKeys omits a regained key only if no such quorum has been reachable since.
+// While one node lacks the key, a second node can lose it too, and a rival can run. By the rule Confirm, a key
+// that a node has regained therefore counts as missing until the holder has found a quorum of other keys.
+// provenKeys omits such a key only if no such quorum has been reachable since the key returned.
 func (x *index) provenKeys(b *history.Belief, at time.Duration) (proven []history.Key) {
-	for _, k := range x.keysByToken()[b.Token] {
+	keys := x.keysByToken()[b.Token]
+	if !x.Tracks {
+		return keys
+	}
+
+	for _, k := range keys {
 		isProvenIn := func(s history.Span) bool { return s.To <= at && x.hasQuorumFor(b, &k, proven, s) }
 		since, isRegained := x.regainedAt(b, &k)
-		if !x.Tracks || !isRegained || slices.ContainsFunc(x.proofPeriods(b, since), isProvenIn) {
+		if !isRegained || slices.ContainsFunc(x.proofPeriods(b, since), isProvenIn) {
 			proven = append(proven, k)
 		}
 	}
