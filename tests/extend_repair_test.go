@@ -67,19 +67,23 @@ func TestAShortExtensionRepairsANodeForTheRestOfTheLock(t *testing.T) {
 				time.Sleep(time.Minute)
 				c.each(func(n *redlocktest.Node) { n.Slow(ms) })
 				forgetful.Slow(latency)
-				_, left, _ := forgetful.Get(lockName)
-				expiry := time.Now().Add(left)
+				_, ttl, _ := forgetful.Get(lockName)
+				expiry := time.Now().Add(ttl)
 				forgetful.Forget()
 
 				require.NoError(t, lock.Extend(t.Context(), time.Second))
 				time.Sleep(100 * ms)
 
-				// The confirmation that follows would correct the key's TTL, but it may fail.
+				_, want, _ := c.nodes[0].Get(lockName)
+				_, left, _ := forgetful.Get(lockName)
+				assert.GreaterOrEqual(t, left, want, "the key must allow for the drift of the whole hour")
+				assert.Less(t, left, want+100*ms)
+
+				// The repair itself must set that TTL, because the confirmation after it may fail.
 				commands := forgetful.Commands()
 				i := slices.IndexFunc(commands, func(r redlocktest.Record) bool { return r.Op == node.OpHeal })
 				require.NotEqual(t, -1, i)
-				assert.WithinRange(t, commands[i].Done.Add(commands[i].TTL), expiry, expiry.Add(100*ms),
-					"the key must allow for the drift of the whole hour")
+				assert.WithinRange(t, commands[i].Done.Add(commands[i].TTL), expiry, expiry.Add(100*ms))
 			})
 		})
 	}

@@ -88,11 +88,12 @@ func TestALockOnThreeClustersSurvivesARollingRestartOfItsMasters(t *testing.T) {
 	client := openClient(t, redlock.Options{Trace: trace}, clusters[0].url(), clusters[1].url(), clusters[2].url())
 	lock := client.hold(clusters[0].nameIn(0, "job"))
 
-	for i, c := range clusters {
+	for _, c := range clusters {
 		waitUntil(t, "the master has the key", func() bool { return c.masters[0].stores(lock) })
+		before := repairs.Load() // a master that has missed the acquisition is repaired too
 		c.masters[0].Down()
 		c.masters[0].Up() // without persistence
-		waitUntil(t, "the holder has repaired the master", func() bool { return repairs.Load() > int64(i) })
+		waitUntil(t, "the holder has repaired the master", func() bool { return repairs.Load() > before && c.masters[0].stores(lock) })
 		require.NoError(t, lock.Extend(t.Context(), longTTL)) // confirms the repair before the next restart
 	}
 	assert.NoError(t, lock.Release(t.Context()))
