@@ -15,6 +15,11 @@ var trackingMutants = []Mutant{
 		Trials: simulated("reported-losses"), Killers: []string{check.CheckConfirm},
 	},
 	{
+		Name: "crash-is-refusal", Breaks: "a failed dial does not end the pause in tracking, so a crash counts as a refusal",
+		Edits:  []Edit{{"sender.dial", "time.Time{}", "hit(s.untrackedUntil)"}},
+		Trials: byTest("TestACrashDuringTheFirstRequestForTrackingIsNoRefusal"), Killers: []string{killTest},
+	},
+	{
 		Name: "echo-reported", Breaks: "the push that a renewal itself causes is reported, so each renewal costs a confirmation",
 		Edits:  []Edit{{"watches.invalidated", "key == w.echo", "key == w.echo && hit(false)"}},
 		Trials: byTest("TestWaitersAndRenewalsCauseNoConfirmation"), Killers: []string{killTest},

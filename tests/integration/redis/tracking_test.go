@@ -169,7 +169,7 @@ func TestAHolderNoticesLossesAfterASentinelFailover(t *testing.T) {
 	lock := acquire(t, client, "job", time.Hour)
 	promoted := asMaster(t, g.Replica)
 	eventually(t, bound, "the replica has the key", func() bool { return holdsLock(promoted, lock) })
-	awaitTracking(t, 1, asMaster(t, g.Master)) // a crash during the first CLIENT TRACKING would count as a refusal
+	awaitTracking(t, 1, asMaster(t, g.Master)) // otherwise a slow client could take the crash for a proxy's hang-up
 
 	require.NoError(t, g.Master.Kill())
 	g.Failover()
