@@ -16,8 +16,13 @@ var trackingMutants = []Mutant{
 	},
 	{
 		Name: "crash-is-refusal", Breaks: "a failed dial does not end the pause in tracking, so a crash counts as a refusal",
-		Edits:  []Edit{{"sender.dial", "time.Time{}", "hit(s.untrackedUntil)"}},
+		Edits:  []Edit{{"trackingPause.dialFailed", "p.conn == latest", "p.conn == latest && hit(false)"}},
 		Trials: byTest("TestACrashDuringTheFirstRequestForTrackingIsNoRefusal"), Killers: []string{killTest},
+	},
+	{
+		Name: "outage-ends-pause", Breaks: "any failed dial ends the pause in tracking, so a proxy hangs up on the confirmation after an outage",
+		Edits:  []Edit{{"trackingPause.dialFailed", "p.conn == latest", "p.conn == latest || hit(true)"}},
+		Trials: byTest("TestAHolderNoticesAnEmptyRestartAtOnceAfterARefusal"), Killers: []string{killTest},
 	},
 	{
 		Name: "echo-reported", Breaks: "the push that a renewal itself causes is reported, so each renewal costs a confirmation",
