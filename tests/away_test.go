@@ -128,7 +128,8 @@ func TestANodeThatIsSilentAfterARestartIsAway(t *testing.T) {
 			standby := startStandby(t, c.client)
 
 			for _, n := range c.nodes {
-				n.Restart()
+				n.Down() // Restart would serve the clients until Hang
+				n.Forget()
 				n.Hang()
 				time.AfterFunc(time.Second, n.Resume)
 			}
