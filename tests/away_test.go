@@ -128,7 +128,7 @@ func TestANodeThatIsSilentAfterARestartIsAway(t *testing.T) {
 			standby := startStandby(t, c.client)
 
 			for _, n := range c.nodes {
-				n.Down() // Restart would serve the clients until Hang
+				n.Down() // after Restart, a waiter could win before Hang
 				n.Forget()
 				n.Hang()
 				time.AfterFunc(time.Second, n.Resume)
