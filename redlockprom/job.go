@@ -95,14 +95,21 @@ type jobCheck struct {
 
 type jobLabels struct{ lock, prefix string }
 
-// outranks reports whether to export c instead of other. An unhealthy check takes precedence. If both
-// have the same health, the more recent check does.
+// outranks reports whether to export c instead of other. An unhealthy check takes precedence. So does a
+// failure over an unknown state, which the alert ignores if another host finds the job healthy. Otherwise
+// the more recent check does.
 func (c jobCheck) outranks(other jobCheck) bool {
-	if c.healthy != other.healthy {
+	switch {
+	case c.healthy != other.healthy:
 		return c.healthy < other.healthy
+	case c.isUnknown() != other.isUnknown():
+		return other.isUnknown()
+	default:
+		return c.ended.After(other.ended)
 	}
-	return c.ended.After(other.ended)
 }
+
+func (c jobCheck) isUnknown() bool { return c.state == string(once.StateUnknown) }
 
 func (c *jobCollector) set(w *jobWatcher, health *once.Health) {
 	check := jobCheck{

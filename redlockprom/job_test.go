@@ -164,3 +164,20 @@ func TestJobsMayShareARegistererThatAddsALabel(t *testing.T) {
 		assert.Equal(t, 2*3, w.countSeries())
 	})
 }
+
+func TestAWatcherInAnOutageDoesNotHideTheFailureThatAnotherFinds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watchedJob{t: t, registry: prometheus.NewRegistry()}
+		nodes := redlocktest.Nodes(2) // one for each watcher
+		nodes[1].Down()
+		for i := range nodes {
+			client := redlocktest.NewClient(t, nodes[i:i+1], &redlock.Options{KeyPrefix: "locks:"})
+			job, err := once.New(client, "settle", once.Day, nil)
+			require.NoError(t, err)
+
+			redlockprom.New(w.registry, nil).WatchJob(t.Context(), job, 3*hour)
+			time.Sleep(20 * second) // the later check must not decide
+			w.assertSeries(0, "due")
+		}
+	})
+}
