@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
@@ -18,74 +20,100 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-const (
-	jobDeadline = 10 * time.Minute // after the start of each hour
-	deployed    = 20 * time.Minute
-	jobRun      = 2 * hour
-)
+// deployed is when a new revision replaces the pods of a service.
+const deployed = 20 * time.Minute
 
-// A pod is one process of a Go service with an hourly job, and a target of Prometheus.
+// A service is a Go program that runs and watches the job "settle" on Kubernetes.
+type service struct {
+	period   once.Length
+	deadline time.Duration
+	loop     func(ctx context.Context, job *once.Job) // runs until ctx ends
+}
+
+// A pod is one process of a service, and a target of Prometheus.
 type pod struct {
 	labels   string
 	registry *prometheus.Registry
-	stop     context.CancelFunc
 }
 
-// startPods starts three pods with the labels that Kubernetes gives to one revision. From the second hour
-// on, they run fn instead of a job that succeeds. If fn is nil, they then no longer tick.
-func startPods(t *testing.T, nodes []*redlocktest.Node, revision int, fn once.Func) (pods []pod) {
-	for i := range 3 {
-		ctx, stop := context.WithCancel(t.Context())
-		p := pod{registry: prometheus.NewRegistry(), stop: stop}
-		p.labels = fmt.Sprintf(`job="settle",instance="10.0.%[1]d.%[2]d",pod="settle-%[1]d-%[2]d",node="worker-%[2]d",`+
-			`pod_template_hash="%[1]d",controller_revision_hash="%[1]d",pod_template_generation="%[1]d"`, revision, i)
+// start starts a StatefulSet, whose pods run until ctx ends. They have the labels that Prometheus's
+// Helm chart gives them.
+func (s service) start(ctx context.Context, t *testing.T, nodes []*redlocktest.Node, revision, replicas int) (pods []pod) {
+	for i := range replicas {
+		p := pod{registry: prometheus.NewRegistry()}
+		p.labels = fmt.Sprintf(`job="kubernetes-pods",namespace="shop",instance="10.0.%[1]d.%[2]d",node="worker-%[2]d",`+
+			`pod="settle-%[2]d",statefulset_kubernetes_io_pod_name="settle-%[2]d",apps_kubernetes_io_pod_index="%[2]d",`+
+			`controller_revision_hash="%[1]d",helm_sh_chart="settle-%[1]d",app_kubernetes_io_version="%[1]d"`, revision, i)
 
 		metrics := redlockprom.New(p.registry, nil)
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: metrics.Trace()})
-		job, err := once.New(client, "settle", once.Hour, nil)
+		job, err := once.New(client, "settle", s.period, nil)
 		require.NoError(t, err)
-		metrics.WatchJob(ctx, job, jobDeadline)
 
-		go func() {
-			for ; ctx.Err() == nil; sleep(ctx, minute) {
-				// The last tick of the first hour uses fn too, because Do also runs a period that is about to start.
-				if time.Now().UTC().Add(minute).Hour() == 0 {
-					_ = job.Do(ctx, succeed) // the test sees a failure as an alert
-				} else if fn != nil {
-					_ = job.Do(ctx, fn)
-				}
-			}
-		}()
+		metrics.WatchJob(ctx, job, s.deadline)
+		go s.loop(ctx, job)
 		pods = append(pods, p)
 	}
 	return pods
 }
 
-// recordService runs the service through a deploy, and returns the series that the rules name.
-func recordService(t *testing.T, rules string, fn once.Func) []string {
-	nodes := redlocktest.Nodes(3)
-	recorded := recording{start: time.Now(), values: map[string][]string{}}
-	pods := startPods(t, nodes, 1, fn)
+// record runs the service from the start of a period, and returns the series that the rules name. A
+// deploy replaces its three pods with two, which start a minute before the old pods stop.
+func (s service) record(t *testing.T, length time.Duration, rules string) (series []string) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		recorded := recording{start: time.Now(), values: map[string][]string{}}
+		first, stopFirst := context.WithCancel(t.Context())
+		defer stopFirst()
+		pods := s.start(first, t, nodes, 1, 3)
 
-	time.Sleep(defaultTiming.offset)
-	for elapsed := time.Duration(0); elapsed <= jobRun; elapsed += defaultTiming.scrape {
-		if elapsed == deployed {
-			for _, p := range pods {
-				p.stop()
+		time.Sleep(defaultTiming.offset)
+		for elapsed := time.Duration(0); elapsed <= length; elapsed += defaultTiming.scrape {
+			if elapsed == deployed {
+				pods = s.start(t.Context(), t, nodes, 2, 2)
+				time.AfterFunc(minute, stopFirst)
 			}
-			pods = startPods(t, nodes, 2, fn)
+			for _, p := range pods {
+				recorded.scrape(t, p.labels, p.registry, rules)
+			}
+			time.Sleep(defaultTiming.scrape)
 		}
-		for _, p := range pods {
-			recorded.scrape(t, p.labels, p.registry, rules)
+		series = recorded.series()
+	})
+	return series
+}
+
+// hourly returns a service whose job succeeds in the first hour, and then runs fn. If fn is nil, the
+// service then no longer ticks.
+func hourly(deadline time.Duration, fn once.Func) service {
+	return service{period: once.Hour, deadline: deadline, loop: func(ctx context.Context, job *once.Job) {
+		for ; ctx.Err() == nil; sleep(ctx, minute) {
+			// The last tick of the first hour uses fn too, because Do also runs a period that is about to start.
+			if time.Now().UTC().Add(minute).Hour() == 0 {
+				_ = job.Do(ctx, succeed) // the test sees a failure as an alert
+			} else if fn != nil {
+				_ = job.Do(ctx, fn)
+			}
 		}
-		time.Sleep(defaultTiming.scrape)
-	}
-	return recorded.series()
+	}}
+}
+
+// daily returns a service with the loop and the deadline of docs/once.md.
+func daily(fn once.Func) service {
+	return service{period: once.Day, deadline: 3 * hour, loop: func(ctx context.Context, job *once.Job) {
+		for ; ctx.Err() == nil; sleep(ctx, minute) {
+			_ = job.Do(ctx, fn, redlock.WaitAtMost(hour)) // the test sees a failure as an alert
+		}
+	}}
 }
 
 func TestAGoServiceFiresTheJobAlertOnlyIfItsJobIsInTrouble(t *testing.T) {
 	rules := readRules(t)
-	const alertDelay = 15*time.Minute + 3*time.Minute // "for", plus a check, a scrape and an evaluation
+	const (
+		deadline   = 10 * time.Minute
+		alertDelay = 15*time.Minute + 3*time.Minute // "for", plus a check, a scrape and an evaluation
+		length     = 2 * hour
+	)
 	for name, test := range map[string]struct {
 		fn      once.Func
 		firesBy time.Duration // zero if no alert may fire
@@ -97,24 +125,57 @@ func TestAGoServiceFiresTheJobAlertOnlyIfItsJobIsInTrouble(t *testing.T) {
 		},
 		"hangs": {
 			fn:      func(ctx context.Context, _ once.Period, lock *redlock.Lock) error { return work(24*hour)(ctx, lock) },
-			firesBy: hour + jobDeadline + alertDelay,
+			firesBy: hour + deadline + alertDelay,
 		},
-		"never starts": {firesBy: hour + jobDeadline + alertDelay},
+		"never starts": {firesBy: hour + deadline + alertDelay},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var series []string
-			synctest.Test(t, func(t *testing.T) { series = recordService(t, rules, test.fn) })
+			series := hourly(deadline, test.fn).record(t, length, rules)
 
 			var b strings.Builder
 			expect(&b, everFiring, hour, "")
 			if test.firesBy == 0 {
-				expect(&b, everFiring, jobRun, "")
+				expect(&b, everFiring, length, "")
 			} else {
 				expect(&b, `count by (alertname) (ALERTS{alertstate="firing"})`, test.firesBy, "RedlockJobOverdue")
-				expect(&b, everFiring, jobRun, "RedlockJobOverdue")
+				expect(&b, everFiring, length, "RedlockJobOverdue")
 			}
 			defaultTiming.checkRules(t, rules, series, b.String())
 		})
 	}
+}
+
+func TestAJobThatKeepsFailingFiresTheAlertAlthoughARetryIsAlwaysRunning(t *testing.T) {
+	t.Parallel()
+	rules := readRules(t)
+	const firesBy = 20 * minute
+	series := daily(func(ctx context.Context, _ once.Period, _ *redlock.Lock) error {
+		sleep(ctx, 40*second)
+		return errors.New("no disk")
+	}).record(t, firesBy, rules)
+
+	var b strings.Builder
+	expect(&b, firing, firesBy, "RedlockJobOverdue")
+	defaultTiming.checkRules(t, rules, series, b.String())
+}
+
+func TestALongJobThatADeployInterruptsOnceFiresNoAlert(t *testing.T) {
+	t.Parallel()
+	rules := readRules(t)
+	const length = deployed + hour + 5*minute
+	var started, finished atomic.Int32
+	series := daily(func(ctx context.Context, _ once.Period, _ *redlock.Lock) error {
+		started.Add(1)
+		if sleep(ctx, hour) {
+			finished.Add(1)
+		}
+		return ctx.Err()
+	}).record(t, length, rules)
+	assert.EqualValues(t, 2, started.Load())
+	assert.EqualValues(t, 1, finished.Load())
+
+	var b strings.Builder
+	expect(&b, everFiring, length, "")
+	defaultTiming.checkRules(t, rules, series, b.String())
 }

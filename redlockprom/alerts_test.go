@@ -128,7 +128,11 @@ func readRules(t *testing.T) string {
 		t.Skip("needs promtool, of Debian's package prometheus")
 	}
 	require.NoError(t, err)
-	text, err := os.ReadFile(alertsFile)
+	return readFile(t, alertsFile)
+}
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	return string(text)
 }

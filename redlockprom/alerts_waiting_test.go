@@ -2,7 +2,6 @@ package redlockprom_test
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -100,11 +99,14 @@ func TestNoShippedAlertFiresForAnIntendedWait(t *testing.T) {
 
 // withRunbooksRule appends the group of the runbook's optional rule to the shipped rules.
 func withRunbooksRule(t *testing.T, rules string) string {
-	file, err := os.ReadFile("../docs/alerts_waiting.yaml")
-	require.NoError(t, err)
-	_, group, found := strings.Cut(string(file), "\ngroups:\n")
+	return rules + groupsOf(t, "../docs/alerts_waiting.yaml")
+}
+
+// groupsOf returns the groups of a rule file, in a form that can follow the text of another.
+func groupsOf(t *testing.T, path string) string {
+	_, groups, found := strings.Cut(readFile(t, path), "\ngroups:\n")
 	require.True(t, found)
-	return rules + group
+	return groups
 }
 
 // serve returns a program that uses the lock "ledger" and another lock after each pause. It also has
