@@ -13,9 +13,9 @@ import (
 // The logger's handler must not block. The levels are:
 //
 //   - error: an acquisition without a quorum, or a lost lock
-//   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, an
-//     abandoned cleanup, a lock delayed by the loss guard, or a lock lost to Close or a
-//     keep-alive limit
+//   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, a
+//     restored record of a job, an abandoned cleanup, a lock delayed by the loss guard, or a lock
+//     lost to Close or a keep-alive limit
 //   - info: a lock acquired, released or held by another owner, or a recovered node
 //   - debug: everything else, including each attempt and each reply, a repeated release, and an
 //     extension that a release, Close or a cancellation has interrupted
@@ -145,7 +145,10 @@ func (l traceLogger) nodeChanged(h NodeHealth) {
 
 func (l traceLogger) repaired(ctx context.Context, i RepairedInfo) {
 	level, text := slog.LevelDebug, "key set on a further node"
-	if i.Forgot {
+	switch {
+	case i.isRecord:
+		level, text = slog.LevelWarn, "record restored"
+	case i.Forgot:
 		level, text = slog.LevelWarn, "node had forgotten a key"
 	}
 	l.log.LogAttrs(ctx, level, text, slog.String("node", i.Node), nameAttr(i.Name), tokenAttr(i.Token))

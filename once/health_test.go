@@ -40,6 +40,60 @@ func TestHealthFollowsAJobThroughASuccessADeadlineAndAFailure(t *testing.T) {
 	})
 }
 
+func TestAJobIsFailingDuringEveryRetryButTheFirst(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, nil)
+		for attempt, want := range []once.Health{
+			{OK: true},
+			{OK: true, Status: once.Status{Reason: "returned an error"}},
+			{Problem: "period 2000-01-01 has failed 2 times, and is running again", Status: once.Status{Reason: "returned an error"}},
+		} {
+			err := job.Do(c.Context(), func(ctx context.Context, _ once.Period, _ *redlock.Lock) error {
+				h, err := job.Health(ctx, 0)
+				require.NoError(c, err)
+				assert.Equal(c, want.OK, h.OK)
+				assert.Equal(c, want.Problem, h.Problem)
+				assert.Equal(c, want.Status.Reason, h.Status.Reason)
+				assert.Equal(c, attempt+1, h.Status.Attempts)
+				return errJob
+			})
+			require.ErrorIs(c, err, errJob)
+		}
+
+		require.NoError(c, job.Do(c.Context(), c.succeed))
+		assert.Empty(c, c.history(nil)[0].Reason)
+	})
+}
+
+func TestAPeriodIsRunningIfOnlyItsLockHasSurvivedADataLoss(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(&redlock.Options{Owner: "web"}, nil)
+		err := job.Do(c.Context(), c.after(func() {
+			time.Sleep(time.Second)
+			c.restartInTurn()
+
+			h, err := job.Health(c.Context(), 0)
+			require.NoError(c, err)
+			assert.True(c, h.OK)
+			assert.Equal(c, once.Status{Period: job.PeriodAt(time.Now()), State: once.StateRunning, Owner: "web"}, h.Status)
+		}))
+		require.NoError(c, err)
+	})
+}
+
+func TestALostLockIsTheCauseOfTheFailureThatFollows(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, nil)
+		err := job.Do(c.Context(), func(ctx context.Context, _ once.Period, _ *redlock.Lock) error {
+			c.remove("settle")
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		require.ErrorIs(c, err, redlock.ErrLost)
+		assert.Equal(c, "lost lock", c.history(nil)[0].Reason)
+	})
+}
+
 func TestHealthIsUnknownOnlyWithoutAQuorum(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		job, _ := c.host(&redlock.Options{KeyPrefix: "app:"}, nil)

@@ -74,3 +74,25 @@ func TestAJobWithoutAScheduleIsHealthyOnlyWithARecentRecord(t *testing.T) {
 	}
 	assert.Equal(t, Failing, Rule{Now: noon}.judge(nil).Health)
 }
+
+func TestAPeriodStaysFailingFromItsSecondRetry(t *testing.T) {
+	daily := period.Calendar{Length: period.Day, Zone: time.UTC}
+	for attempts, want := range map[int]Health{0: OK, 1: OK, 2: OK, 3: Failing, 25: Failing} {
+		for daysAgo := range 2 { // yesterday's run may have started late
+			entries := []history.Entry{
+				{Period: daily.At(noon), State: history.Due},
+				{Period: daily.At(noon.AddDate(0, 0, -1)), State: history.Done},
+				{Period: daily.At(noon.AddDate(0, 0, -2)), State: history.Done},
+			}
+			running := &entries[daysAgo]
+			running.State, running.Attempts = history.Running, attempts
+			if attempts > 0 { // otherwise only the lock shows the run
+				running.Started = noon.Add(-time.Minute)
+			}
+
+			v := Rule{Calendar: daily, Now: noon}.judge(entries)
+			assert.Equal(t, want, v.Health, "attempt %d, %d days ago", attempts, daysAgo)
+			assert.Equal(t, *running, v.Entry, "attempt %d, %d days ago", attempts, daysAgo)
+		}
+	}
+}

@@ -92,6 +92,7 @@ func (r *round) observe(req *request, a node.Answer) ballot {
 	if o.Elapsed == 0 {
 		o.Elapsed = time.Since(r.began)
 	}
+	o.MayBeDenied = r.mayBeDenied
 	member.Observe(&req.Request, o)
 	if o.Passed {
 		r.tracker.env.Hooks.Passed(r.tracker.key)

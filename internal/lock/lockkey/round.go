@@ -27,6 +27,8 @@ type round struct {
 	decided    chan struct{}
 	unfinished atomic.Int32 // requests that have not ended, or whose last actions are still running
 
+	mayBeDenied bool // see nodeset.Observation
+
 	state  roundstate.Round // guarded by tracker.mu once the round has started
 	timers []clock.Timer    // guarded by tracker.mu
 }
