@@ -76,6 +76,39 @@ func TestAMonitorKeepsTheMetricsOfOtherCommands(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(readFile(t, file), ofRun))
 }
 
+func TestAMonitorWithoutNamesReportsAnOutage(t *testing.T) {
+	t.Parallel()
+	d, otherNodes := fleettest.StartDaily(t), fleettest.StartDaily(t)
+	file := filepath.Join(t.TempDir(), "jobs.prom")
+	monitor := func(d *fleettest.Daily, prefix, job string) {
+		d.Prefix = prefix
+		d.Succeed(fleettest.Call{Job: job})
+		d.Run(0, "status -q -metrics-file", file)
+	}
+	monitor(otherNodes, "a:", "backup")
+	monitor(d, "b:", "export")
+	monitor(d, "a:", "settle")
+
+	d.Nodes[0].Stop()
+	d.Nodes[1].Stop()
+	for range 2 { // the second check has only the first one's output
+		d.Run(69, "status -q -metrics-file", file)
+
+		metrics := readFile(t, file)
+		assert.Contains(t, metrics, `redlock_job_healthy{lock="settle",prefix="a:"} 0`)
+		assert.Contains(t, metrics, `redlock_job_state{lock="settle",prefix="a:",state="unknown"} 1`)
+		for i, up := range []int{0, 0, 1} {
+			assert.Contains(t, metrics, fmt.Sprintf(`redlock_job_node_up{lock="settle",prefix="a:",node=%q} %d`, d.Nodes[i].Addr(), up))
+		}
+		assert.Contains(t, metrics, `redlock_job_healthy{lock="backup",prefix="a:"} 1`)
+		assert.Contains(t, metrics, `redlock_job_healthy{lock="export",prefix="b:"} 1`)
+	}
+
+	missing := filepath.Join(t.TempDir(), "jobs.prom")
+	d.Run(69, "status -q -metrics-file", missing)
+	assert.NoFileExists(t, missing)
+}
+
 func TestGoAndStatusGiveTheSameVerdictOnEveryHistory(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
