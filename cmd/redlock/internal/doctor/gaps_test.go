@@ -71,7 +71,7 @@ func TestAHiddenFactDoesNotMaskAVisibleProblem(t *testing.T) {
 		{"role", "connected_slaves", "1", "warn role, warn hidden, note loss"},
 		{"latencystats", "latest_fork_usec", "90000", "warn slow, warn hidden"},
 		{"config no-appendfsync-on-rewrite", "config appendfsync", "everysec", "warn fsync, warn hidden"},
-		{"uptime_in_seconds", "aof_enabled", "0", "warn hidden, note persistence"},
+		{"uptime_in_seconds", "aof_enabled", "0", "warn hidden, note persistence, note records"},
 	} {
 		f := healthy(3)
 		withhold(f.masters[0], c.hidden, errOmitted)
@@ -115,9 +115,10 @@ func TestTheAdviceToEnableTheAOFKeepsTheData(t *testing.T) {
 		f.guard = guard
 		f.masters[0].facts["aof_enabled"] = "0"
 
-		found := judge(f)
-		i := slices.IndexFunc(found, func(x finding) bool { return strings.Contains(x.Fix, "Set appendonly yes") })
-		require.GreaterOrEqual(t, i, 0, summary(found))
-		assert.Contains(t, found[i].Fix, "CONFIG SET appendonly yes before")
+		found := slices.DeleteFunc(judge(f), func(x finding) bool { return !strings.Contains(x.Fix, "set appendonly yes") })
+		require.NotEmpty(t, found, guard)
+		for _, x := range found {
+			assert.Contains(t, x.Fix, "CONFIG SET appendonly yes before", x.ID)
+		}
 	}
 }

@@ -38,8 +38,9 @@ type check struct {
 	writes         bool     // the check needs a write, or another permission that a read-only user lacks
 	sentinels      bool     // the check also applies to a Sentinel, whose other findings would bury the cause
 	fix            string
-	repairs        bool              // the fix is to run "redlock repair"
-	only           func(*fleet) bool // reports whether the check applies; nil means always
+	fixFor         func(*fleet) string // replaces fix if the advice depends on the nodes
+	repairs        bool                // the fix is to run "redlock repair"
+	only           func(*fleet) bool   // reports whether the check applies; nil means always
 	each           func(*fleet, *master) (level, text string)
 	all            func(*fleet, []*master) []finding
 }
@@ -69,7 +70,7 @@ func judge(f *fleet) []finding {
 		for _, x := range c.judge(f) {
 			x.ID, x.Assumption, x.See = c.id, c.assumption, c.see
 			if x.Fix == "" {
-				x.Fix = c.fix
+				x.Fix = c.advice(f)
 			}
 			if c.repairs {
 				x.command = f.repair
@@ -100,6 +101,14 @@ func (c *check) judge(f *fleet) []finding {
 		}
 	}
 	return found
+}
+
+// advice returns the fix for the findings that have no fix of their own.
+func (c *check) advice(f *fleet) string {
+	if c.fixFor != nil {
+		return c.fixFor(f)
+	}
+	return c.fix
 }
 
 // facts returns every fact that the check reads.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,8 +32,8 @@ func TestTheGuardIsRecommendedUntilItIsSet(t *testing.T) {
 		plant         func(*master)
 	}{
 		{"warn fsync", "", func(m *master) { m.facts["config appendfsync"] = "everysec" }},
-		{"note persistence", "note records", func(m *master) { m.facts["aof_enabled"] = "0" }},
-		{"fail restart", "note records", func(m *master) { m.facts["aof_enabled"], m.facts["uptime_in_seconds"] = "0", "3" }},
+		{"note persistence note records", "note records", func(m *master) { m.facts["aof_enabled"] = "0" }},
+		{"fail restart note records", "note records", func(m *master) { m.facts["aof_enabled"], m.facts["uptime_in_seconds"] = "0", "3" }},
 		{"warn hidden", "", func(m *master) {
 			delete(m.facts, "config appendfsync")
 			m.unread["config appendfsync"] = gap{"+config|get", errOmitted}
@@ -49,6 +50,46 @@ func TestTheGuardIsRecommendedUntilItIsSet(t *testing.T) {
 		for _, x := range found {
 			assert.NotContains(t, x.Fix, "-restart-guard", c.without)
 		}
+	}
+}
+
+// findWithoutAOF returns the finding with that ID for n nodes, of which one has no append-only file.
+func findWithoutAOF(t *testing.T, id string, n int, uptime string) finding {
+	t.Helper()
+	f := healthy(n)
+	f.masters[0].facts["aof_enabled"] = "0"
+	f.masters[0].facts["uptime_in_seconds"] = uptime
+
+	found := judge(f)
+	i := slices.IndexFunc(found, func(x finding) bool { return x.ID == id })
+	require.GreaterOrEqual(t, i, 0, levelsAndIDs(found))
+	return found[i]
+}
+
+// The rule is in "A node that restarts" of docs/runbook.md. Holders repair only three or more nodes.
+func TestOneOfThreeOrMoreNodesMayStartAtOnce(t *testing.T) {
+	for id, uptime := range map[string]string{"restart": "3", "persistence": "3600"} {
+		for _, n := range []int{1, 2} {
+			x := findWithoutAOF(t, id, n, uptime)
+			assert.Contains(t, x.Fix, "until 1m0s after it stopped", id)
+			assert.NotContains(t, x.Fix, "at once", id)
+		}
+
+		for _, n := range []int{3, 4, 5} {
+			x := findWithoutAOF(t, id, n, uptime)
+			assert.NotContains(t, x.Text, "stay down", id)
+			assert.Regexp(t, "can start at once.*several nodes.*paused or cut off.*until 1m0s after", x.Fix, id)
+		}
+	}
+}
+
+func TestOnlySeveralNodesCanRestoreARecord(t *testing.T) {
+	alone := findWithoutAOF(t, "records", 1, "3600")
+	assert.Contains(t, alone.Fix, "appendonly yes")
+	assert.NotRegexp(t, "repair|monitor", alone.Fix)
+
+	for _, n := range []int{2, 3} {
+		assert.Regexp(t, "appendonly yes.*redlock repair.*status -metrics-file", findWithoutAOF(t, "records", n, "3600").Fix)
 	}
 }
 
@@ -79,7 +120,7 @@ func TestANegativeUptimeIsNamed(t *testing.T) {
 	m := f.masters[0]
 	m.facts["aof_enabled"], m.facts["uptime_in_seconds"] = "0", "-3600"
 	found := judge(f)
-	require.Equal(t, "fail restart", levelsAndIDs(found))
+	require.Equal(t, "fail restart note records", levelsAndIDs(found))
 	assert.Contains(t, found[0].Text, "negative uptime of -1h0m0s")
 
 	m.uptime, m.votesAt = -time.Hour, time.Now().Add(time.Hour)
