@@ -6,10 +6,13 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/redis/cluster"
 	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
@@ -80,4 +83,29 @@ func (r reader) look(ctx context.Context, name string) (*redlock.LookResult, err
 	seen.Holdings = append(seen.Holdings, other)
 	slices.SortStableFunc(seen.Holdings, func(a, b redlock.Holding) int { return cmp.Compare(len(b.Nodes), len(a.Nodes)) })
 	return seen, nil
+}
+
+// addWaiting sets each lock's waiter count and next waiter. Waiters queue on a single server, which
+// can change over time, so addWaiting uses the longest queue on any server.
+func (r reader) addWaiting(ctx context.Context, locks []*lock) {
+	queues := make([][]*redis.StringSliceCmd, len(r.servers))
+	parallel.Each(r.servers, func(i int, c *direct.Server) {
+		_, _ = c.Pipelined(ctx, func(p redis.Pipeliner) error { // a failed command counts as an empty queue
+			for _, l := range locks {
+				key := r.prefix + l.Name + node.QueueSuffix
+				if c.IsCluster() {
+					key = cluster.QueueKey(r.prefix + l.Name)
+				}
+				queues[i] = append(queues[i], p.ZRange(ctx, key, 0, -1))
+			}
+			return nil
+		})
+	})
+	for _, queue := range queues {
+		for i, l := range locks {
+			if waiting := queue[i].Val(); len(waiting) > l.Waiting {
+				l.setWaiters(len(waiting), ownerOf(waiting[0]))
+			}
+		}
+	}
 }
