@@ -22,6 +22,36 @@ func TestAnApplicationsKeyDoesNotSkipTheJobSilently(t *testing.T) {
 	}
 }
 
+func TestTheAdviceForAnApplicationsKeyIsAnotherName(t *testing.T) {
+	for keys, values := range map[string][]string{
+		"the same value":   {"data", "data", "data"},
+		"different values": {"a", "b", "c"},
+	} {
+		masters := start(t)
+		for i := range masters {
+			masters[i:i+1].do(t, "SET lock "+values[i%len(values)])
+		}
+
+		for _, line := range []string{"run", "once -keep 1h", "once -period 366d -skew 0 -wait 0"} {
+			c := masters.command(t, strings.Fields(line+" -log none lock echo runs")...)
+
+			assert.Equal(t, 75, c.run(), "%s: %s", keys, line)
+			assert.Contains(t, c.errors(), "never expires; use another name or -prefix", "%s: %s", keys, line)
+			assert.NotRegexp(t, "-for|-wait", c.errors(), "%s: %s", keys, line)
+		}
+	}
+}
+
+// A key that expires is either an application's cache entry or the lock of another library.
+func TestARetryIsAdvisedOnlyIfAForeignKeyIsALock(t *testing.T) {
+	masters := start(t)
+	masters.do(t, "SET lock another EX 3600")
+	c := masters.command(t, strings.Fields("once -period 366d -skew 0 -wait 0 -log none lock echo runs")...)
+
+	assert.Equal(t, 75, c.run())
+	assert.Regexp(t, `if that program locks this job, retry with -for \S+, and otherwise use another name or -prefix`, c.errors())
+}
+
 func TestAHashUnderTheNameIsNeitherAnOutageNorARefusedLogin(t *testing.T) {
 	masters := start(t)
 	masters.do(t, "HSET lock field value")

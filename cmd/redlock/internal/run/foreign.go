@@ -9,6 +9,8 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
+const useAnotherName = "use another name or -prefix"
+
 // noteAttempt checks once for a foreign key, so that the warning appears at the start of a long wait.
 func (v *invocation) noteAttempt(_ context.Context, i redlock.AttemptInfo) {
 	if hasUnnamedHolder(i.Err) && !v.holderChecked.Swap(true) {
@@ -16,28 +18,58 @@ func (v *invocation) noteAttempt(_ context.Context, i redlock.AttemptInfo) {
 	}
 }
 
-// hasUnnamedHolder reports whether err means that the lock is held, but does not say by whom.
+// hasUnnamedHolder reports whether err means that other values block the lock, but does not say whose.
 func hasUnnamedHolder(err error) bool {
-	var failed *redlock.QuorumError
-	return errors.Is(err, redlock.ErrHeld) && errors.As(err, &failed) && failed.Holder() == ""
+	failed, ok := errors.AsType[*redlock.QuorumError](err)
+	return ok && (errors.Is(err, redlock.ErrHeld) || errors.Is(err, redlock.ErrSplit)) && failed.Holder() == ""
 }
 
-// warnOfForeignKey logs one warning if a program other than redlock has set the lock's key, and reports
-// whether that key has no expiry. A key that expires may be the lock of another library.
-func (v *invocation) warnOfForeignKey(ctx context.Context) (permanent bool) {
-	seen, err := v.client.Look(ctx, v.name)
-	if err != nil {
-		return false
-	}
-	key, ok := seen.Holder()
-	if !ok || key.Token != "" {
-		return false
+// A foreignKey says whether a program other than redlock blocks a lock with a key of the same name.
+type foreignKey int
+
+const (
+	noForeignKey foreignKey = iota
+	expiringKey             // it may be the lock of another library
+	permanentKey
+)
+
+// foreignKeyIn counts nodes instead of looking for a holder, because an application may store a
+// different value on each node.
+func foreignKeyIn(seen *redlock.LookResult) foreignKey {
+	foreign, permanent := 0, 0
+	for _, h := range seen.Holdings {
+		if h.Token != "" {
+			continue
+		}
+		foreign += len(h.Nodes)
+		if h.Left < 0 {
+			permanent += len(h.Nodes)
+		}
 	}
 
-	permanent = key.Left < 0
-	v.foreignKeyWarning.Do(func() {
-		v.log.Warn("the lock's key belongs to another program; unless that program locks this job, use another name or -prefix",
-			"lock", v.name, "key", v.masters.Prefix+v.name, "expires", !permanent)
-	})
-	return permanent
+	switch spare := len(seen.Nodes) - seen.Need; {
+	case permanent > spare:
+		return permanentKey
+	case foreign > spare:
+		return expiringKey
+	default:
+		return noForeignKey
+	}
+}
+
+// warnOfForeignKey reads the lock's key, and logs one warning if it is foreign.
+func (v *invocation) warnOfForeignKey(ctx context.Context) foreignKey {
+	seen, err := v.client.Look(ctx, v.name)
+	if err != nil {
+		return noForeignKey
+	}
+
+	key := foreignKeyIn(seen)
+	if key != noForeignKey {
+		v.foreignKeyWarning.Do(func() {
+			v.log.Warn("the lock's key belongs to another program; unless that program locks this job, "+useAnotherName,
+				"lock", v.name, "key", v.masters.Prefix+v.name, "expires", key == expiringKey)
+		})
+	}
+	return key
 }
