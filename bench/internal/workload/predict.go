@@ -97,8 +97,17 @@ func (s Spec) predictTicks(r role, nodes int) cost.Breakdown {
 	return cost.Breakdown{
 		Handshake: s.holding().Handshake.Times(s.clients(r) * nodes),
 		Ping:      check.Times(s.sumChecks(r, nodes, s.checksUnderOnce)),
-		Acquire:   readRecord.Times(s.idleTicks(r) * nodes),
+		Acquire:   s.findRecord().Times(s.idleTicks(r) * nodes),
 	}
+}
+
+// findRecord returns the commands on one node with which a host finds that its period is done. A Go
+// program also reads the attempt, which has the same cost as the record.
+func (s Spec) findRecord() cost.Count {
+	if s.ShortLived {
+		return readRecord
+	}
+	return readRecord.Times(2)
 }
 
 // predictHolder returns the commands of host 0 under once.
@@ -134,7 +143,7 @@ func (s Spec) predictContenders(nodes int) cost.Breakdown {
 	}
 
 	// A waiter looks for the record while it waits, and finds it when it has the lock.
-	reads := readAbsent.Times(len(s.recordReads(s.Job(0)))).Plus(readRecord)
+	reads := readAbsent.Times(len(s.recordReads(s.Job(0)))).Plus(s.findRecord())
 	b.Wait = lock.Wait.Plus(reads.Times(connections)).Times(s.Jobs)
 
 	b.Acquire = b.Acquire.Minus(s.omittedAttempts(nodes))

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/jobs/jobrun"
+	"github.com/quorumlock/redlock/internal/jobs/period"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -51,28 +53,50 @@ func (r *runner) tick(ctx context.Context, host int, name string) error {
 
 // doOnce makes one tick. If the tick runs the job, the job lasts until end.
 func (r *runner) doOnce(ctx context.Context, client *redlock.Client, name string, end time.Duration) error {
-	job, err := r.newJob(client, name)
-	if err != nil {
-		return err
+	tick := r.callJob
+	if r.ShortLived {
+		tick = r.runCommand
 	}
 
-	work := func(ctx context.Context, _ once.Period, _ *redlock.Lock) error { return r.sleepUntil(ctx, end) }
-	if r.Wait {
-		return job.Do(ctx, work)
+	err := tick(ctx, client, name, func(ctx context.Context, _ *redlock.Lock) error { return r.sleepUntil(ctx, end) })
+	if !r.Wait && errors.Is(err, redlock.ErrHeld) {
+		return nil
 	}
-	if err := job.Do(ctx, work, redlock.WaitAtMost(0)); !errors.Is(err, redlock.ErrHeld) {
-		return err
-	}
-	return nil
+	return err
 }
 
-// newJob returns a job whose first period starts with the run.
-func (r *runner) newJob(client *redlock.Client, name string) (*once.Job, error) {
-	unshifted, err := once.New(client, name, once.Length(r.Period), &once.Options{TTL: r.TTL})
+// callJob makes the tick of a Go program.
+func (r *runner) callJob(ctx context.Context, client *redlock.Client, name string, work jobrun.Func) error {
+	job, err := once.New(client, name, once.Length(r.Period), &once.Options{TTL: r.TTL, Offset: r.calendar().Offset})
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	offset := r.began.Sub(unshifted.PeriodAt(r.began).Start).Truncate(time.Second)
-	return once.New(client, name, once.Length(r.Period), &once.Options{TTL: r.TTL, Offset: offset})
+	var options []redlock.CallOption
+	if !r.Wait {
+		options = append(options, redlock.WaitAtMost(0))
+	}
+	return job.Do(ctx, func(ctx context.Context, _ once.Period, lock *redlock.Lock) error { return work(ctx, lock) }, options...)
+}
+
+// runCommand makes the tick of "redlock once". It remembers no success, and so reads less than a once.Job.
+func (r *runner) runCommand(ctx context.Context, client *redlock.Client, name string, work jobrun.Func) error {
+	call, err := jobrun.NewCall(client, name, r.TTL)
+	if err != nil {
+		return err
+	}
+	if r.Wait {
+		call.Wait = jobrun.Forever
+	}
+
+	calendar := r.calendar()
+	o := call.Run(ctx, jobrun.NewTask(calendar, calendar.At(time.Now())), work)
+	return errors.Join(o.Refusal, o.JobErr, o.Lost, o.RecordErr)
+}
+
+// calendar returns a schedule whose first period starts with the run.
+func (r *runner) calendar() period.Calendar {
+	c := period.Calendar{Length: period.Length(r.Period), Zone: time.UTC}
+	c.Offset = r.began.Sub(c.At(r.began).Start).Truncate(time.Second)
+	return c
 }

@@ -42,10 +42,10 @@ func TestTheCommandsOfTicksAndPingsArePredicted(t *testing.T) {
 func TestADailyJobCostsWhatTheManualSaysOfItsTimers(t *testing.T) {
 	type perMinute struct{ received, executed float64 } // for one host and node
 	for args, want := range map[string]perMinute{
-		"-tick 1m":              {received: 2, executed: 4},
+		"-tick 1m":              {received: 3, executed: 7},
 		"-tick 1m -short-lived": {received: 7, executed: 9},
 		"-ping 10s":             {received: 6 * 2, executed: 6 * 2},
-		"-tick 1m -ping 10s":    {received: 6*2 + 1, executed: 6*2 + 3}, // the tick needs no PING of its own
+		"-tick 1m -ping 10s":    {received: 6*2 + 2, executed: 6*2 + 6}, // the tick needs no PING of its own
 	} {
 		const hosts, nodes = 3, 3
 		c := configure(t, "-masters 3 -hosts 3 -job 1s -rate 1/day "+args)
