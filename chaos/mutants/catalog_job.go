@@ -40,6 +40,21 @@ var jobMutants = []Mutant{
 		Trials: byTestIn(periodTests, "TestAStoredScheduleKeepsTheTimeZone"), Killers: []string{killTest},
 	},
 	{
+		Name: "job-forgets-its-success", Breaks: "a running Job repeats its period after a flush of all nodes",
+		Edits:  []Edit{{"jobrun.run.reconcile", "r.Memory.load(r.slot.Name)", `hit(token.Value(""))`}},
+		Trials: byTestIn(onceTests, "TestTheManualsLoopRunsOnceAlthoughAllNodesLoseTheirData"), Killers: []string{killTest},
+	},
+	{
+		Name: "job-undoes-an-unlock", Breaks: "a running Job restores a record that an operator has deleted, so the period is silently skipped",
+		Edits:  []Edit{{"jobrun.run.reconcile", `attempts.Attempt.Result == ""`, `(attempts.Attempt.Result == "" || found == "" && hit(true))`}},
+		Trials: byTestIn(onceTests, "TestAJobDoesNotRestoreARecordThatUnlockHasDeleted"), Killers: []string{killTest},
+	},
+	{
+		Name: "job-is-healthy-in-every-retry", Breaks: "a job that always fails counts as healthy whenever a retry is running",
+		Edits:  []Edit{{"health.isRepeatedRetry", "e.Attempts > firstRetry", "(e.Attempts > firstRetry && hit(false))"}},
+		Trials: byTestIn(onceTests, "TestAJobIsFailingDuringEveryRetryButTheFirst"), Killers: []string{killTest},
+	},
+	{
 		Name: "job-history-trusts-any-holder", Breaks: "a period whose host crashed is shown as running while another period holds the job's lock",
 		Edits:  []Edit{{"history.Job.isHeld", "v.Token() == lockToken", "(v.Token() == lockToken || hit(true))"}},
 		Trials: byTestIn(onceTests, "TestHistoryShowsWhatBecameOfEachPeriodSinceTheFirst"), Killers: []string{killTest},
