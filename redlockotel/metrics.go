@@ -63,7 +63,7 @@ func newInstruments(m metric.Meter) instruments {
 		votesAt:        timestamp("redlock.node.votes_at", "Unix time from which the node votes after its latest restart."),
 		delays:         counter("redlock.node.delays", "{delay}", "Attempts that the loss guard delayed while the node's vote was missing."),
 		delayTime:      made(delayTime, delayErr),
-		heals:          counter("redlock.node.healed", "{key}", "Keys of held locks that the node was given later than others, or again."),
+		heals:          counter("redlock.node.healed", "{key}", "Keys of held locks and job records that the node was given later than others, or again."),
 		orphans:        counter("redlock.node.orphans", "{key}", "Keys that a failed attempt or release may have left, by how far the search for them is."),
 		staleWrites:    counter("redlock.stale_writes", "{write}", "Writes that a store refused because a newer holder had been there."),
 	}

@@ -37,7 +37,7 @@
 //	redlock.node.votes_at         s         Unix time from which a restarted node votes again
 //	redlock.node.delays           {delay}   delays by the loss guard that lacked the node's vote
 //	redlock.node.delay_time       s         total duration of those delays, added as each ends
-//	redlock.node.healed           {key}     keys of held locks repaired, by redlock.forgot
+//	redlock.node.healed           {key}     keys of held locks and job records repaired, by redlock.forgot
 //	redlock.node.orphans          {key}     cleanups of orphaned keys, by redlock.state
 //	redlock.stale_writes          {write}   writes with a stale token; see [Telemetry.StaleWrite]
 //

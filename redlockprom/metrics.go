@@ -21,7 +21,7 @@
 //	redlock_node_up{node}                     1 if healthy, 0 if unresponsive or rejecting commands
 //	redlock_node_seconds{node}                node response time, including timeouts
 //	redlock_node_answers_total{node,op,vote}  node answers
-//	redlock_node_healed_total{node}           keys of held locks repaired on the node
+//	redlock_node_healed_total{node}           keys of held locks and job records repaired on the node
 //	redlock_node_forgotten_total{node}        repairs of keys that the node once had and lost
 //	redlock_orphans_total{node,state}         cleanups of orphaned keys; see [redlock.OrphanState]
 //	redlock_stale_writes_total{store}         writes with a stale token; see [Metrics.StaleWrite]

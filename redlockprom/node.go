@@ -28,7 +28,7 @@ func newNodeVectors(r registry) *nodeVectors {
 		votesAt:   r.gauge("node_votes_at_timestamp_seconds", "Unix time from which the node votes after its latest restart, or 0 if no restart was seen.", "node"),
 		seconds:   r.histogram("node_seconds", "Time from the first send of a round to the node's answer or its timeout.", answerTimes, "node"),
 		answers:   r.counter("node_answers_total", "Answers of the node, by operation and vote.", "node", "op", "vote"),
-		healed:    r.counter("node_healed_total", "Keys of held locks that the node was given later than others, or again.", "node"),
+		healed:    r.counter("node_healed_total", "Keys of held locks and job records that the node was given later than others, or again.", "node"),
 		forgotten: r.counter("node_forgotten_total", "Keys of held locks that the node had, and has lost.", "node"),
 	}
 }
