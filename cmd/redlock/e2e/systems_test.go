@@ -3,14 +3,19 @@ package e2e_test
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/testbed"
 )
 
 // A system is a simulated operating system, on which the guard sees less than on a usual Linux.
@@ -36,12 +41,15 @@ func buildWith(t *testing.T, files map[string]string) string {
 	return build(t, "-overlay", writeFile(t, string(overlay)))
 }
 
-// buildForBSD compiles the code for macOS and BSD, which also works on Linux.
-func buildForBSD(t *testing.T) string {
+// buildForBSD compiles the code for macOS and BSD, which also works on Linux, with the given path for ps.
+func buildForBSD(t *testing.T, ps string) string {
 	t.Helper()
+	testbed.Need(t, "process", exec.Command("/bin/ps", "-A").Run())
+
+	forLinux := func(name string) string { return strings.Replace(read(t, superviseSource+name), " && !linux", "", 1) }
 	return buildWith(t, map[string]string{
-		"os_linux.go":   strings.Replace(read(t, superviseSource+"os_other.go"), " && !linux", "", 1),
-		"proc_linux.go": "package supervise",
+		"os_linux.go":   forLinux("os_other.go"),
+		"proc_linux.go": strings.Replace(forLinux("ps_other.go"), "/bin/ps", ps, 1),
 	})
 }
 
@@ -124,7 +132,7 @@ func assertAllHoldTheLock(t *testing.T, jobs []stubbornJob) {
 }
 
 func TestOnBSDTheLockIsHeldUntilTheProcessGroupHasExited(t *testing.T) {
-	bsd := system{program: buildForBSD(t)}
+	bsd := system{program: buildForBSD(t, "/bin/ps")}
 	masters := start(t)
 	for _, c := range []struct {
 		flags, script string
@@ -149,6 +157,86 @@ func TestOnBSDTheLockIsHeldUntilTheProcessGroupHasExited(t *testing.T) {
 		{bsd, "a failure", "work; exit 1"},
 		{bsd, "SIGTERM", "work; signal TERM; sleep 600"},
 	})
+}
+
+// inScriptOnTerminal lets a script on a terminal run the command. The script first starts an unrelated
+// process in the same process group, and writes its ID to the file. All processes ignore SIGHUP, which
+// the terminal would send them when redlock exits.
+func (c *call) inScriptOnTerminal(pidFile string) *call {
+	c.t.Helper()
+	outer, inner, err := pty.Open()
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() {
+		_ = inner.Close()
+		_ = outer.Close() // ends the unrelated process, which reads the terminal
+	})
+
+	const script = `trap '' HUP; (cat </dev/tty & printf $! >"$0"); exec "$@"`
+	c.cmd.Args = slices.Concat([]string{"sh", "-c", script, pidFile, c.cmd.Path}, c.cmd.Args[1:])
+	c.cmd.Path = "/bin/sh"
+	c.cmd.Stdin = inner
+	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	return c
+}
+
+func TestOnBSDTheCommandsOfAScriptOnATerminalEndUnderTheLock(t *testing.T) {
+	program := buildForBSD(t, "/bin/ps")
+	neighbor := filepath.Join(t.TempDir(), "pid")
+	command := func(t *testing.T, masters fleet, work ...string) *call {
+		c := masters.command(t, runWithShortGrace("lock", scriptAround(work...)...)...)
+		c.cmd.Path = program
+		return c.inScriptOnTerminal(neighbor)
+	}
+
+	for name, work := range map[string][]string{
+		"-timeout":                  {"sh", "-c", survivor},
+		"-timeout, another session": {"setsid", "sh", "-c", survivor},
+	} {
+		t.Run(name, func(t *testing.T) {
+			masters := start(t)
+			c := startWithTimeout(t, func() *call { return command(t, masters, work...) })
+
+			assert.Equal(t, 124, c.end())
+			assert.True(t, hasEnded(c.firstPid()))
+			assert.False(t, hasEnded(read(t, neighbor)))
+		})
+	}
+
+	t.Run("SIGTERM", func(t *testing.T) {
+		masters := start(t)
+		c := command(t, masters, "sh", "-c", survivor).start()
+		c.awaitJob(t)
+		work := c.firstPid()
+
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+		c.awaitLog(lingers + `" lock=lock pid=` + work + " command=sh")
+		assert.GreaterOrEqual(t, masters.holds(t, "lock"), 2)
+
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGKILL))
+		eventually(t, "the guard kills the work", func() bool { return hasEnded(work) })
+		assert.False(t, hasEnded(read(t, neighbor)))
+	})
+}
+
+func TestOnBSDAScriptCannotStartACommandWhilePSRuns(t *testing.T) {
+	ps := writeFile(t, "#!/bin/sh\n"+`/bin/ps "$@"; : >"$0.listed"; /bin/sleep 0.3`)
+	require.NoError(t, os.Chmod(ps, 0o700))
+	program := buildForBSD(t, ps)
+
+	const script = `until [ -e "$0" ]; do :; done; echo missed`
+	c := start(t).command(t, "run", "-timeout", "200ms", "lock", "sh", "-c", script, ps+".listed")
+	c.cmd.Path = program
+	c.inScriptOnTerminal(filepath.Join(t.TempDir(), "pid"))
+
+	assert.Equal(t, 124, c.run())
+	assert.NotContains(t, c.output(), "missed")
+
+	// Without ps, the guard still stops the main process.
+	require.NoError(t, os.Remove(ps))
+	blind := c.masters.command(t, "run", "-timeout", "200ms", "lock", "sleep", "600")
+	blind.cmd.Path = program
+	assert.Equal(t, 124, blind.run())
+	assert.Contains(t, blind.errors(), "the job was stopped")
 }
 
 func TestTheGuardFindsProcessesThatProcDoesNotList(t *testing.T) {

@@ -54,4 +54,10 @@ func backgroundSignal() syscall.Signal {
 	return syscall.SIGINT
 }
 
+// sessionOf returns the session ID of a process.
+func sessionOf(pid int) int {
+	id, _, _ := syscall.RawSyscall(syscall.SYS_GETSID, uintptr(pid), 0, 0)
+	return int(id)
+}
+
 func (p Process) ignores(s syscall.Signal) bool { return p.ignored&(1<<(s-1)) != 0 }
