@@ -3,6 +3,8 @@
 package run
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -10,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
 )
 
@@ -25,6 +28,33 @@ const keepMetrics = 30 * 24 * time.Hour
 
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
+
+// checkMetricsFile returns a usage error if -metrics-file has content that an update would erase.
+func (s *settings) checkMetricsFile() error {
+	if s.metrics == "" {
+		return nil
+	}
+	if err := textfile.Check(s.metrics); err != nil {
+		s.metrics = "" // the update would report the same error again
+		return exit.Errorf(exit.Usage, "-metrics-file: %w", err)
+	}
+	return nil
+}
+
+// updateMetricsFile adds the outcome to -metrics-file. If another process has locked the file's folder,
+// it waits only one more second after the context terminated ends, because a SIGKILL may follow. That
+// second lets jobs that are stopped together take turns.
+func (v *invocation) updateMetricsFile(terminated context.Context) error {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+
+	giveUp := func() { cancel(errors.New("gave up after a termination signal")) }
+	stop := context.AfterFunc(terminated, func() { time.AfterFunc(time.Second, giveUp) })
+	defer stop()
+
+	merge := func(old string) (string, error) { return v.outcome.metrics(old), nil }
+	return textfile.UpdateContext(ctx, v.metrics, merge)
+}
 
 // metrics merges this invocation into the previous content of the metrics file. It keeps the series
 // of other locks and other outcomes, so the time of the last success is never overwritten by a
