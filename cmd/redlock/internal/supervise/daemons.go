@@ -34,7 +34,8 @@ func (f *daemonFilter) remove(all []Process) []Process {
 
 // isAbandonedJob reports whether p is a shell's background job that has outlived its parent and its
 // session's leader. A daemon that forks twice has also outlived both, but does not ignore backgroundSignal.
-// Its workers may ignore that signal, but they have a parent.
+// Its workers may ignore that signal, but they have a parent. A job that has installed its own handler
+// cannot be told from such a daemon.
 func isAbandonedJob(p Process, all []Process) bool {
 	isOrphan := p.parent == os.Getpid()
 	if !isOrphan || !p.ignores(backgroundSignal()) {
