@@ -17,14 +17,14 @@ const (
 	foreignLine = "is not a metric of redlock"
 )
 
-func TestAMetricsFileWithOtherContentIsRefusedBeforeTheJobStarts(t *testing.T) {
+func TestAMetricsFileWithOtherContentIsLeftAloneAndTheJobRuns(t *testing.T) {
 	masters := start(t)
 	for _, command := range []string{"run", "once -period hour"} {
 		file := writeFile(t, ownMetric+jobMetric)
 		c := masters.command(t, append(strings.Fields(command), "-metrics-file", file, "lock", "echo", "runs")...)
 
-		assert.Equal(t, 64, c.run(), command)
-		assert.Empty(t, c.output(), command)
+		assert.Zero(t, c.run(), command)
+		assert.Equal(t, "runs\n", c.output(), command)
 		assert.Equal(t, 1, strings.Count(c.errors(), "line 2 "+foreignLine), command)
 		assert.Equal(t, ownMetric+jobMetric, read(t, file), command)
 	}

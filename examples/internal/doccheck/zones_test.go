@@ -20,8 +20,8 @@ func isAtMostAnHour(period string) bool {
 	return period == "minute" || period == "hour"
 }
 
-// On a host outside UTC, once rejects such a period without -tz or -offset. With only -offset, a reader
-// would expect local time. The commands of status and skip must repeat the job's schedule.
+// On a host outside UTC, once rejects such a period without -tz. The commands of status and skip must
+// repeat the job's schedule.
 func TestCommandsWithAPeriodOverAnHourNameTheirZone(t *testing.T) {
 	checked := 0
 	for _, f := range trackedFiles(t) {

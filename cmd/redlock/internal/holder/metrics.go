@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,8 +12,8 @@ import (
 const forced = "redlock_forced_unlocks_total"
 
 // countForced increments the counter of forced unlocks in the file, creating the file if needed.
-func countForced(file string) error {
-	return textfile.Update(file, func(old string) (string, error) {
+func countForced(ctx context.Context, file string) error {
+	return textfile.Update(ctx, file, func(old string) (string, error) {
 		count := uint64(0)
 		for _, line := range strings.Split(old, "\n") {
 			if value, ok := strings.CutPrefix(line, forced+" "); ok {

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
 )
 
@@ -29,18 +28,6 @@ const keepMetrics = 30 * 24 * time.Hour
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-// checkMetricsFile returns a usage error if -metrics-file has content that an update would erase.
-func (s *settings) checkMetricsFile() error {
-	if s.metrics == "" {
-		return nil
-	}
-	if err := textfile.Check(s.metrics); err != nil {
-		s.metrics = "" // the update would report the same error again
-		return exit.Errorf(exit.Usage, "-metrics-file: %w", err)
-	}
-	return nil
-}
-
 // updateMetricsFile adds the outcome to -metrics-file. If another process has locked the file's folder,
 // it waits only one more second after the context terminated ends, because a SIGKILL may follow. That
 // second lets jobs that are stopped together take turns.
@@ -53,7 +40,7 @@ func (v *invocation) updateMetricsFile(terminated context.Context) error {
 	defer stop()
 
 	merge := func(old string) (string, error) { return v.outcome.metrics(old), nil }
-	return textfile.UpdateContext(ctx, v.metrics, merge)
+	return textfile.Update(ctx, v.metrics, merge)
 }
 
 // metrics merges this invocation into the previous content of the metrics file. It keeps the series

@@ -58,11 +58,11 @@ func TestConcurrentUpdatesAreAllKept(t *testing.T) {
 		const updates = 50
 		var all sync.WaitGroup
 		for range updates {
-			all.Go(func() { assert.NoError(t, Update(file, addSample)) })
+			all.Go(func() { assert.NoError(t, Update(t.Context(), file, addSample)) })
 		}
 		all.Wait()
 		assert.Equal(t, strings.Repeat(ownSample, updates), read(t, file))
-		assert.Error(t, Update(filepath.Join(file, "none"), nil))
+		assert.Error(t, Update(t.Context(), filepath.Join(file, "none"), nil))
 	})
 }
 
@@ -87,8 +87,7 @@ func TestUpdateRefusesAFileWithOtherContent(t *testing.T) {
 	} {
 		file := fileWith(t, content)
 
-		assert.ErrorContains(t, Check(file), line+"is not a metric of redlock", content)
-		assert.ErrorContains(t, Update(file, addSample), line+"is not a metric of redlock", content)
+		assert.ErrorContains(t, Update(t.Context(), file, addSample), line+"is not a metric of redlock", content)
 		assert.Equal(t, content, read(t, file))
 	}
 }
@@ -100,16 +99,14 @@ func TestUpdateKeepsTheMetricsOfOtherCommands(t *testing.T) {
 	)
 	file := fileWith(t, ofUnlock+"\n"+ofStatus)
 
-	require.NoError(t, Check(file))
-	require.NoError(t, Update(file, func(string) (string, error) { return ownSample, nil }))
+	require.NoError(t, Update(t.Context(), file, func(string) (string, error) { return ownSample, nil }))
 	assert.Equal(t, ownSample+ofUnlock+ofStatus, read(t, file))
 }
 
-func TestADamagedFileFailsOnlyTheUpdate(t *testing.T) {
+func TestUpdateRefusesADamagedFile(t *testing.T) {
 	file := fileWith(t, "\x00\x00\x00\x00")
 
-	assert.NoError(t, Check(file))
-	assert.ErrorContains(t, Update(file, addSample), "NUL")
+	assert.ErrorContains(t, Update(t.Context(), file, addSample), "NUL")
 }
 
 func TestUpdateGivesUpIfTheFolderStaysLocked(t *testing.T) {
@@ -121,7 +118,7 @@ func TestUpdateGivesUpIfTheFolderStaysLocked(t *testing.T) {
 		require.NoError(t, syscall.Flock(int(folder.Fd()), syscall.LOCK_SH))
 
 		began := time.Now()
-		assert.ErrorContains(t, Update(file, addSample), "another process has locked the folder")
+		assert.ErrorContains(t, Update(t.Context(), file, addSample), "another process has locked the folder")
 		assert.Equal(t, 10*time.Second, time.Since(began))
 		assert.Equal(t, ownSample, read(t, file))
 	})
