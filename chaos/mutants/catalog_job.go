@@ -46,7 +46,7 @@ var jobMutants = []Mutant{
 	},
 	{
 		Name: "job-undoes-an-unlock", Breaks: "a running Job restores a record that an operator has deleted, so the period is silently skipped",
-		Edits:  []Edit{{"jobrun.run.reconcile", `attempts.Attempt.Result == ""`, `(attempts.Attempt.Result == "" || found == "" && hit(true))`}},
+		Edits:  []Edit{{"jobrun.run.reconcile", "isLost(attempt)", `(isLost(attempt) || found == "" && hit(true))`}},
 		Trials: byTestIn(onceTests, "TestAJobDoesNotRestoreARecordThatUnlockHasDeleted"), Killers: []string{killTest},
 	},
 	{

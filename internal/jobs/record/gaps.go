@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
+	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
 // Gaps is a Reader that notes the records and attempts that a node lacks, so that a monitor can
@@ -38,21 +39,26 @@ func (g *Gaps) Read(ctx context.Context, name string) (nodeset.Complete, error) 
 // Found reports whether any read has found a gap.
 func (g *Gaps) Found() bool { return len(g.names) > 0 }
 
-// Fill writes the missing copies. It ignores errors, because a monitor need not have the permission to
-// write, and its next check finds any gap that remains.
+// Fill writes the missing copies, and returns the first error with which a node has refused one. A missing
+// permission is no error, because a monitor need not have the permission to write.
 //
 // Fill reads each key again. A delete in progress also looks like a gap, and a copy from the first read
 // could arrive after "redlock unlock" has verified that the record is gone.
-func (g *Gaps) Fill(ctx context.Context, store Store) {
+func (g *Gaps) Fill(ctx context.Context, store Store) error {
 	var repairs errgroup.Group
 	repairs.SetLimit(maxRepairs)
 	for name := range g.names {
 		repairs.Go(func() error {
-			_, err := ReadAndRepair(ctx, store, name)
-			return err
+			copies, _ := Read(ctx, store, name) // the check has reported the nodes that fail a read
+			for i, reply := range copies.Repair(ctx, store) {
+				if copies.Missing.Has(i) && reply.Err != nil && !redisnode.IsDenied(reply.Err) {
+					return reply.Err
+				}
+			}
+			return nil
 		})
 	}
-	_ = repairs.Wait()
+	return repairs.Wait()
 }
 
 // maxRepairs limits the concurrent repairs. Each may have to wait for a node that hangs.
