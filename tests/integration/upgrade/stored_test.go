@@ -18,6 +18,7 @@ var writers = []source{
 	{name: "b99e3e6", format: 3},
 	{name: "301a50e", format: 3, hasOnce: true}, // package once is newer than its format
 	{name: "ed338729", format: 4, hasOnce: true},
+	{name: "5338f82b", format: 5, hasOnce: true},
 }
 
 // redisClusterFormat is the stored format that introduced the keys of a Redis Cluster.
@@ -50,12 +51,15 @@ var storedData = []struct {
 	{name: "attempts", format: 4, test: testAttempts, onRedisCluster: true},
 	{name: "attempt limits", format: 4, test: testStoredAttemptLimits},
 	{name: "skips", format: 4, test: testSkips},
+	{name: "start failures", format: 5, test: testStoredStartFailures},
 }
 
 func TestTheCurrentVersionReadsEveryStoredFormat(t *testing.T) {
 	process.Need(t)
 	current := buildVersion(t, unreleased)
 	standalone, redisCluster := startCluster(t), startRedisCluster(t)
+
+	t.Run("values of format 5", func(t *testing.T) { testValuesOfFormat5(t, standalone, current) })
 
 	for _, writer := range writers {
 		t.Run(writer.name, func(t *testing.T) {
