@@ -118,6 +118,22 @@ func TestAJobDoesNotRestoreARecordThatUnlockHasDeleted(t *testing.T) {
 	}
 }
 
+func TestAReaderDoesNotRepairADeleteInProgress(t *testing.T) {
+	const roundTrip = 10 * time.Millisecond
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, nil)
+		require.NoError(c, job.Skip(c.Context(), "today", "holiday"))
+		for _, n := range c.nodes {
+			n.Slow(roundTrip)
+		}
+
+		c.nodes[0].Delete(todaysRecord)
+		time.AfterFunc(roundTrip*3/4, func() { c.remove(todaysRecord) })
+		require.NoError(c, job.Do(c.Context(), fail), "the first read finds the skip")
+		require.ErrorIs(c, job.Do(c.Context(), fail), errJob)
+	})
+}
+
 func TestAJobRestoresNeitherASkipNorAFailure(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		job, _ := c.host(nil, &once.Options{MaxAttempts: 1})

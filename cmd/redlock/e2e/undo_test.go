@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,7 +13,6 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testbed/process"
-	"github.com/quorumlock/redlock/internal/testbed/proxy"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -105,44 +102,48 @@ func TestMonitorsDoNotRestoreADeletedRecordAfterARestart(t *testing.T) {
 	}
 }
 
-// A client reads the record before the command deletes it, and finds that the first node lacks it. Its copy
-// arrives only after the command has ended.
-func TestALateCopyDoesNotRestoreADeletedRecord(t *testing.T) {
-	for clientName, call := range map[string]func(context.Context, *once.Job) error{
-		"Health": func(ctx context.Context, job *once.Job) error {
-			_, err := job.Health(ctx, 0)
-			return err
-		},
-		"a tick": func(ctx context.Context, job *once.Job) error {
-			return job.Do(ctx, func(context.Context, once.Period, *redlock.Lock) error { return assert.AnError })
-		},
-	} {
-		for name, undo := range undos {
-			if clientName == "a tick" && name == forgottenSuccess {
-				continue
-			}
-			t.Run(name+" during "+clientName, func(t *testing.T) {
-				d := startDaily(t)
-				args := undo(d)
-				d.masters[:1].do(t, "DEL job#done:"+d.id(0))
-
-				p, err := proxy.Start(d.masters[0].Addr(), 1)
-				require.NoError(t, err)
-				t.Cleanup(func() { assert.NoError(t, p.Close()) })
-				deliver := p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer, Match: func(args []string) bool {
-					return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "/done ") })
-				}})
-				job, _ := d.goJob("redis://" + p.Addr() + "," + d.masters[1:].urls())
-
-				var client sync.WaitGroup
-				client.Go(func() { _ = call(t.Context(), job) }) // the result depends on the order of its reads
-				eventually(t, "the copy is in flight", func() bool { return p.Counts()[proxy.Hold] > 0 })
-				d.run(0, "", args...)
-				deliver()
-				client.Wait()
-
-				assert.Equal(t, "runs\n", d.once(0, "job echo runs"))
-			})
-		}
+func TestAJobDoesNotUndoAnUnlockAfterTicksOfTheCommandHaveKeptTheRecord(t *testing.T) {
+	d := startDaily(t)
+	job, _ := d.goJob(d.masters.urls())
+	require.True(t, d.tick(job))
+	for i := range d.masters {
+		d.masters[i:i+1].do(t, "FLUSHALL")
+		assert.Contains(t, d.run(0, "once "+d.schedule()+" job false").errors(), "restored a record")
 	}
+
+	require.Zero(t, d.suggestedUnlock().run())
+	assert.True(t, d.tick(job))
+}
+
+func TestAProgramThatCannotStartDoesNotHideALossOrAnUnlockFromAJob(t *testing.T) {
+	d := startDaily(t)
+	job, _ := d.goJob(d.masters.urls())
+	require.True(t, d.tick(job))
+
+	d.masters.do(t, "FLUSHALL")
+	brokenPrograms[0].start(d, "")
+	assert.False(t, d.tick(job), "after a flush")
+
+	require.Zero(t, d.suggestedUnlock().run())
+	brokenPrograms[0].start(d, "")
+	assert.True(t, d.tick(job), "after an unlock")
+}
+
+func TestAPeriodThatHasAdoptedAKeepRecordRunsAfterAnUnlock(t *testing.T) {
+	d := startDaily(t)
+	d.run(0, "once -keep 10h job true")
+	require.Empty(t, d.once(0, "job echo runs"))
+
+	require.Zero(t, d.suggestedUnlock().run())
+	assert.Equal(t, "runs\n", d.once(0, "job echo runs"))
+}
+
+// tick calls a job that succeeds, and reports whether it has run.
+func (d *daily) tick(job *once.Job) (ran bool) {
+	d.Helper()
+	require.NoError(d, job.Do(d.Context(), func(context.Context, once.Period, *redlock.Lock) error {
+		ran = true
+		return nil
+	}))
+	return ran
 }

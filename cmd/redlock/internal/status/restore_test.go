@@ -14,6 +14,17 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 )
 
+func TestAMonitorWarnsIfANodeRefusesTheCopies(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "settle"})
+	d.Nodes[0].Forget()
+	d.Nodes[0].Fill()
+
+	warnings := d.Run(0, "status -q -metrics-file", filepath.Join(t.TempDir(), "jobs.prom")).Stderr
+	assert.Regexp(t, `^redlock: warning: a node lacks records and refuses their copies.*MISCONF.*\n$`, warnings)
+}
+
 func TestOnlyAMonitorRestoresWhatANodeHasLost(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
