@@ -11,13 +11,13 @@ func TestAKilledJobWithOneAttemptStartsAgainOnlyAfterUnlock(t *testing.T) {
 	d := startDaily(t)
 	d.crash("-max-attempts 1 -owner web-1", "job")
 	assert.Empty(t, d.once(65, "-max-attempts 1 -owner web-2 job echo runs"))
-	p := d.assertStates(1, "job", "failed")[0]
+	p := d.assertStates(1, "failed")[0]
 	assert.Equal(t, "web-1", p.Owner)
 	assert.True(t, p.RecordedFailure)
 
 	require.Zero(t, d.suggestedUnlock().run())
 	assert.Equal(t, "runs\n", d.once(0, "-max-attempts 1 job echo runs"))
-	d.assertStates(0, "job", "done")
+	d.assertStates(0, "done")
 }
 
 func TestUnlockResetsTheLimitAfterACrashThatLeftNoRecord(t *testing.T) {
@@ -36,7 +36,7 @@ func TestUnlockDoesNotResetTheLimitOfARunningJob(t *testing.T) {
 	d := startDaily(t)
 	d.startJob("-max-attempts 1", "job")
 	assert.Equal(t, 75, d.suggestedUnlock().run())
-	assert.Equal(t, 1, d.assertStates(0, "job", "running")[0].Attempts)
+	assert.Equal(t, 1, d.assertStates(0, "running")[0].Attempts)
 }
 
 func TestUnlockGrantsTheWholeLimitAgain(t *testing.T) {

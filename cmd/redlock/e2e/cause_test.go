@@ -144,7 +144,7 @@ func TestAProgramThatCannotStartIsFailingAndUsesNoAttempt(t *testing.T) {
 				if !p.needsLock { // otherwise the host only reads the record
 					p.start(d, flags)
 				}
-				assert.Equal(t, 1, d.assertStates(0, "job", "done done")[0].Attempts)
+				assert.Equal(t, 1, d.assertStates(0, "done done")[0].Attempts)
 			})
 		}
 	}
@@ -156,7 +156,7 @@ func TestAProgramThatCannotStartLeavesTheCountOfEarlierAttemptsAlone(t *testing.
 			d := startDaily(t)
 			d.once(1, "-max-attempts 2 job false")
 			p.start(d, "-max-attempts 2")
-			assert.Equal(t, 1, d.assertStates(1, "job", "failed")[0].Attempts)
+			assert.Equal(t, 1, d.assertStates(1, "failed")[0].Attempts)
 
 			d.once(1, "-max-attempts 2 job false")
 			assert.Empty(t, d.once(65, "-max-attempts 2 job echo runs"))
@@ -205,5 +205,5 @@ func TestAHostThatCannotStartAJobLeavesARunningJobHealthy(t *testing.T) {
 	d := startDaily(t)
 	d.startJob("-max-attempts 1", "job")
 	brokenPrograms[0].start(d, "-max-attempts 1 -wait forever")
-	assert.Equal(t, 1, d.assertStates(0, "job", "running")[0].Attempts)
+	assert.Equal(t, 1, d.assertStates(0, "running")[0].Attempts)
 }

@@ -109,11 +109,11 @@ func (d *daily) status(want int, line string) (jobs map[string]fleettest.JobStat
 	return jobs, read(d.T, file)
 }
 
-// assertStates checks the exit status and the states for one job, and returns the job's periods.
-func (d *daily) assertStates(want int, job, states string) []fleettest.PeriodStatus {
+// assertStates checks the exit status and the states of the job named "job", and returns its periods.
+func (d *daily) assertStates(want int, states string) []fleettest.PeriodStatus {
 	d.Helper()
-	jobs, _ := d.status(want, job)
-	require.Equal(d, states, jobs[job].States())
-	assert.Equal(d, want == 0, jobs[job].Problem == "", jobs[job].Problem)
-	return jobs[job].Periods
+	jobs, _ := d.status(want, "job")
+	require.Equal(d, states, jobs["job"].States())
+	assert.Equal(d, want == 0, jobs["job"].Problem == "", jobs["job"].Problem)
+	return jobs["job"].Periods
 }
