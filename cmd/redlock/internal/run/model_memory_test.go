@@ -42,3 +42,30 @@ func (m *modelTruth) mayLookUnlocked(success, later *modelRun) bool {
 		slices.ContainsFunc(m.calls, func(c *modelCall) bool { return slices.ContainsFunc(c.reads[id], isInterrupted) }) ||
 		slices.ContainsFunc(m.operations, func(o *modelOperation) bool { return slices.ContainsFunc(o.reads[id], isInterrupted) })
 }
+
+// mayBeUndone reports whether a kept Job may restore the record after an unlock. As docs/once.md says, that
+// happens if the nodes lose the period's attempt between two ticks of the Job, and the unlock falls between
+// them too. The nodes then store nothing that could tell the Job of the unlock.
+func (m *modelTruth) mayBeUndone(unlock *modelOperation) bool {
+	reads := map[*modelProcess][]time.Time{} // in order of time
+	for _, c := range m.calls {
+		if c.keepsJob {
+			reads[c.modelProcess] = append(reads[c.modelProcess], c.reads[unlock.id]...)
+		}
+	}
+
+	for _, times := range reads {
+		times = slices.DeleteFunc(times, func(t time.Time) bool { return !m.reachable(t, t.Add(modelLatency)) })
+		next, _ := slices.BinarySearchFunc(times, unlock.ended, time.Time.Compare)
+		if next == 0 || next == len(times) {
+			continue
+		}
+
+		before, after := times[next-1], times[next]
+		hasKeptData := func(n int) bool { return !m.wiped(n, before, after) }
+		if !slices.ContainsFunc(m.steady(after, after.Add(modelLatency)), hasKeptData) {
+			return true
+		}
+	}
+	return false
+}
