@@ -201,6 +201,15 @@ func TestAProgramThatIsMissingOrNotExecutableTakesNoLock(t *testing.T) {
 	}
 }
 
+func TestAHostThatCannotStartAJobLogsTheRecordThatItRestores(t *testing.T) {
+	d := startDaily(t)
+	d.once(0, "job true")
+	d.masters[:1].do(t, "FLUSHALL")
+
+	c := d.run(127, "once "+d.schedule(), "job", filepath.Join(t.TempDir(), "missing"))
+	assert.Contains(t, c.errors(), "restored a record")
+}
+
 func TestAHostThatCannotStartAJobLeavesARunningJobHealthy(t *testing.T) {
 	d := startDaily(t)
 	d.startJob("-max-attempts 1", "job")
