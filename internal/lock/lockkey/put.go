@@ -39,7 +39,7 @@ func Put(ctx context.Context, env *Env, key string, e Entry, timeout time.Durati
 	set.ignore(e.Skip)
 	set.state.Nodes &^= e.Skip
 	set.minUptime, set.state.Required = 0, set.state.Nodes
-	set.mayBeDenied = e.Skip != 0 // only a repair skips nodes
+	set.mayBeDenied = e.Skip != 0 // a repair, or the swap on one node below
 	set.launch()
 	if err := set.wait(ctx, env.Nodes.Activity.Closed); err != nil {
 		return nil, err

@@ -28,9 +28,9 @@ const keepMetrics = 30 * 24 * time.Hour
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-// updateMetricsFile adds the outcome to -metrics-file. If another process has locked the file's folder,
-// it waits only one more second after the context terminated ends, because a SIGKILL may follow. That
-// second lets jobs that are stopped together take turns.
+// updateMetricsFile adds the outcome to -metrics-file. The context ends at a termination signal, which a
+// SIGKILL may follow, so the wait for the folder's lock then has a timeout of one second. That is enough
+// for jobs that are stopped together to update their files in turn.
 func (v *invocation) updateMetricsFile(terminated context.Context) error {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
