@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -325,7 +326,9 @@ func TestARefusedDialIsNotDescribedAsATimeout(t *testing.T) {
 type slowDial struct{ node.Node }
 
 func (n slowDial) Connect(ctx context.Context) error {
-	time.Sleep(time.Millisecond)
+	if err := wait.For(ctx, time.Millisecond); err != nil {
+		return err
+	}
 	return n.Node.Connect(ctx)
 }
 
