@@ -47,7 +47,7 @@ func (c *checker) untestedRule() *check.Outcome {
 // noHolderDuringSplit applies if client 2 never held the lock while client 1 was cut off from the last node.
 // A wrong grant to client 1 would then have overlapped nothing.
 func (c *checker) noHolderDuringSplit() string {
-	for _, hold := range c.Beliefs {
+	for _, hold := range c.HoldIntervals {
 		isDuringSplit := slices.ContainsFunc(c.Faults, func(f history.Episode) bool { return f.Node == c.Nodes && f.Meets(hold.Span) })
 		if hold.Client == 2 && isDuringSplit {
 			return ""
@@ -112,7 +112,7 @@ func (c *checker) coarseValidity() string {
 // would have expired.
 func (c *checker) abandonedHold() string {
 	rounded := c.scenario.TTL.Truncate(time.Second)
-	isAbandoned := slices.ContainsFunc(c.Beliefs, func(hold history.Belief) bool {
+	isAbandoned := slices.ContainsFunc(c.HoldIntervals, func(hold history.HoldInterval) bool {
 		return hold.Grant && hold.Ended == history.Lost && hold.Length() < rounded
 	})
 	if !isAbandoned || c.claims == nil {

@@ -211,7 +211,7 @@ func TestAHoldLongerThanTheTTLIsExtended(t *testing.T) {
 	s.Hold, s.Duration = plan.Span{Min: 250 * ms, Max: 250 * ms}, time.Second
 	r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(&redlock.Options{NodeTimeout: 10 * ms})})
 	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
-	assert.Equal(t, 250*ms, r.History.Intervals().Beliefs[0].Length())
+	assert.Equal(t, 250*ms, r.History.Intervals().HoldIntervals[0].Length())
 }
 
 func TestANetworkFaultCanTargetTheHolder(t *testing.T) {
@@ -222,10 +222,10 @@ func TestANetworkFaultCanTargetTheHolder(t *testing.T) {
 	run := r.History.Intervals()
 	require.Len(t, run.Faults, 9)
 	for _, fault := range run.Faults {
-		i := slices.IndexFunc(run.Beliefs, func(b history.Belief) bool { return b.From <= fault.From && fault.From < b.To })
+		i := slices.IndexFunc(run.HoldIntervals, func(b history.HoldInterval) bool { return b.From <= fault.From && fault.From < b.To })
 		require.GreaterOrEqual(t, i, 0)
-		assert.Equal(t, run.Beliefs[i].Client, fault.Client)
-		assert.Less(t, run.Beliefs[i].To, fault.To, "the holder could not extend its lock")
+		assert.Equal(t, run.HoldIntervals[i].Client, fault.Client)
+		assert.Less(t, run.HoldIntervals[i].To, fault.To, "the holder could not extend its lock")
 	}
 }
 

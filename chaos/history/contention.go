@@ -21,8 +21,8 @@ func (v *Intervals) contended(l *Lock) (count int) {
 	for _, i := range l.Calls {
 		claim(v.Calls[i].Client, v.Calls[i].Span)
 	}
-	for _, i := range l.Beliefs {
-		claim(v.Beliefs[i].Client, v.Beliefs[i].Span)
+	for _, i := range l.HoldIntervals {
+		claim(v.HoldIntervals[i].Client, v.HoldIntervals[i].Span)
 	}
 	all.Sort()
 	for _, o := range by {

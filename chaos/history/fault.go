@@ -88,8 +88,8 @@ func (v *Intervals) confirmFault(e *Event) {
 
 // GrantsDuringFaults returns the number of locks that were granted while a fault was active.
 func (v *Intervals) GrantsDuringFaults() (count int) {
-	for i := range v.Beliefs {
-		b := &v.Beliefs[i]
+	for i := range v.HoldIntervals {
+		b := &v.HoldIntervals[i]
 		if b.Grant && slices.ContainsFunc(v.Faults, func(e Episode) bool { return e.From <= b.From && b.From < e.To }) {
 			count++
 		}

@@ -14,31 +14,31 @@ type Intervals struct {
 	InOrder bool          // History.Events was already sorted by time
 	End     time.Duration // time of the last event
 
-	Calls    []Call    // sorted by start time
-	Beliefs  []Belief  // sorted by start time
-	Revivals []Revival // tokens that were wrongly held again
-	Faults   []Episode // sorted by start time
-	Locks    []*Lock   // in the order of their first event
+	Calls         []Call         // sorted by start time
+	HoldIntervals []HoldInterval // sorted by start time
+	Revivals      []Revival      // tokens that were wrongly held again
+	Faults        []Episode      // sorted by start time
+	Locks         []*Lock        // in the order of their first event
 
 	Healed  time.Duration // time of the last Healed event, or -1
 	Calm    time.Duration // time of the last Calm event, or -1
 	Crashes map[int]int   // number of crashes by client
 
-	byName          map[string]*Lock
-	byCall          map[int]int
-	byHolding       map[Holding][]int // indexes into Beliefs
-	beliefsByClient map[int][]int     // indexes into Beliefs, since the client's last crash
-	callsByClient   map[int][]int     // indexes into Calls, since the client's last crash
-	faults          openFaults
+	byName        map[string]*Lock
+	byCall        map[int]int
+	byHolding     map[Holding][]int // indexes into HoldIntervals
+	holdsByClient map[int][]int     // indexes into HoldIntervals, since the client's last crash
+	callsByClient map[int][]int     // indexes into Calls, since the client's last crash
+	faults        openFaults
 }
 
 // A Lock lists the calls, holds and events of one lock name, as indexes into [Intervals].
 type Lock struct {
-	Name    string
-	Calls   []int
-	Beliefs []int
-	Writes  []int // indexes of Write events
-	Raises  []int // indexes of successful Raised events
+	Name          string
+	Calls         []int
+	HoldIntervals []int
+	Writes        []int // indexes of Write events
+	Raises        []int // indexes of successful Raised events
 }
 
 // Intervals derives the intervals of h in one pass over its events.
@@ -46,7 +46,7 @@ func (h *History) Intervals() *Intervals {
 	v := &Intervals{
 		History: h, Events: h.Events, Healed: -1, Calm: -1, Crashes: map[int]int{},
 		byName: map[string]*Lock{}, byCall: map[int]int{}, byHolding: map[Holding][]int{},
-		beliefsByClient: map[int][]int{}, callsByClient: map[int][]int{},
+		holdsByClient: map[int][]int{}, callsByClient: map[int][]int{},
 		faults: openFaults{open: map[target][]int{}, latest: map[target]int{}},
 	}
 	byTime := func(a, b Event) int { return cmp.Compare(a.At, b.At) }
@@ -114,15 +114,15 @@ func (v *Intervals) add(i int, e *Event) {
 // crash ends the client's holds and pending calls. It then clears the client's indexes, so that
 // handling all crashes takes linear time.
 func (v *Intervals) crash(e *Event) {
-	for _, b := range v.beliefsByClient[e.Client] {
-		v.Beliefs[b].close(e.At, Crash)
+	for _, b := range v.holdsByClient[e.Client] {
+		v.HoldIntervals[b].close(e.At, Crash)
 	}
 	for _, i := range v.callsByClient[e.Client] {
 		if c := &v.Calls[i]; c.Outcome == Pending {
 			c.Outcome, c.To = Crashed, e.At
 		}
 	}
-	delete(v.beliefsByClient, e.Client)
+	delete(v.holdsByClient, e.Client)
 	delete(v.callsByClient, e.Client)
 	v.Crashes[e.Client]++
 }

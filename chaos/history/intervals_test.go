@@ -17,7 +17,7 @@ func intervals(events ...history.Event) *history.Intervals {
 
 func span(from, to time.Duration) history.Span { return history.Span{From: from, To: to} }
 
-func TestABeliefEndsAtTheFirstReleaseLossCrashOrExpiry(t *testing.T) {
+func TestAHoldIntervalEndsAtTheFirstReleaseLossCrashOrExpiry(t *testing.T) {
 	const end = 100
 	for _, test := range []struct {
 		what  string
@@ -42,8 +42,8 @@ func TestABeliefEndsAtTheFirstReleaseLossCrashOrExpiry(t *testing.T) {
 			events = append(events, e)
 		}
 		v := intervals(events...)
-		require.Len(t, v.Beliefs, 1, test.what)
-		b := v.Beliefs[0]
+		require.Len(t, v.HoldIntervals, 1, test.what)
+		b := v.HoldIntervals[0]
 		require.Equal(t, span(10, test.to), b.Span, test.what)
 		require.Equal(t, test.ended, b.Ended, test.what)
 		require.True(t, b.Grant)
@@ -59,8 +59,8 @@ func TestATokenThatIsHeldAgainIsARevival(t *testing.T) {
 		history.Event{At: 20, Kind: history.Release, Client: 1, Name: "job", Token: "a"},
 		history.Event{At: 30, Kind: history.Holds, Client: 1, Name: "job", Token: "a", Until: 100},
 	)
-	require.Len(t, v.Beliefs, 2)
-	require.False(t, v.Beliefs[1].Grant)
+	require.Len(t, v.HoldIntervals, 2)
+	require.False(t, v.HoldIntervals[1].Grant)
 	require.Len(t, v.Revivals, 1)
 	require.Equal(t, span(20, 30), v.Revivals[0].Span)
 }

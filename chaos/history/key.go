@@ -28,8 +28,8 @@ func (v *Intervals) Keys() []Key {
 		name string
 	}
 	owners := map[string]int{}
-	for i := range v.Beliefs {
-		owners[v.Beliefs[i].Token] = v.Beliefs[i].Client
+	for i := range v.HoldIntervals {
+		owners[v.HoldIntervals[i].Token] = v.HoldIntervals[i].Client
 	}
 	var all []Key
 	open := map[place]int{} // for each node and name, the index of its current key

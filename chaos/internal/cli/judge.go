@@ -35,7 +35,7 @@ func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.R
 		judged.Verdict, judged.Why = check.Violation, pace(rates)
 		judged.Findings = append(judged.Findings, check.Finding{Check: check.CheckRate, Text: judged.Why})
 		if o.Status == check.Inconclusive {
-			judged.Verdict, judged.Missing = check.ProvedNothing, append(judged.Missing, o.Detail)
+			judged.Verdict, judged.Missing = check.InconclusiveRun, append(judged.Missing, o.Detail)
 		}
 	}
 	return judged, rates

@@ -54,6 +54,6 @@ func TestAMinorityFaultThatStopsGrantsIsAViolation(t *testing.T) {
 
 	h.Timeout, h.Noise = 50*time.Millisecond, 50*time.Millisecond
 	judged, _ = judge(h, &plan.Plan{KeepsPace: true})
-	require.Equal(t, check.ProvedNothing, judged.Verdict)
+	require.Equal(t, check.InconclusiveRun, judged.Verdict)
 	require.Contains(t, judged.Checks, check.Outcome{Name: "grant rate", Status: check.Inconclusive, Detail: judged.Missing[0]})
 }

@@ -60,7 +60,7 @@ func Claims(run *history.Intervals, t *Transcript, rate float64) (claims []Claim
 		claim := Claim{Holding: holding, ttl: max(run.MaxTTL, stated[e.Client]), rate: rate}
 		switch {
 		case e.Kind == history.Holds && !isHeld:
-			claim.Call = history.Span{From: run.BeliefOf(e).Asked, To: e.At}
+			claim.Call = history.Span{From: run.HoldIntervalOf(e).Asked, To: e.At}
 		case e.Kind == history.Extended && e.Class == history.OK:
 			claim.Call, claim.IsExtension = history.Span{From: e.Called, To: e.At}, true
 		}

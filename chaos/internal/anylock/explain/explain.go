@@ -85,13 +85,13 @@ func (v *violation) truncation() string {
 
 // holdOf returns the client's last hold interval that began at or before the given time. It skips
 // the interval that is passed as the last argument.
-func (v *violation) holdOf(client int, at time.Duration, except *history.Belief) *history.Belief {
-	for i := len(v.Beliefs) - 1; i >= 0; i-- {
-		if b := &v.Beliefs[i]; b.Client == client && b.From <= at && b.Length() > 0 && b != except {
+func (v *violation) holdOf(client int, at time.Duration, except *history.HoldInterval) *history.HoldInterval {
+	for i := len(v.HoldIntervals) - 1; i >= 0; i-- {
+		if b := &v.HoldIntervals[i]; b.Client == client && b.From <= at && b.Length() > 0 && b != except {
 			return b
 		}
 	}
-	return &history.Belief{Holding: history.Holding{Client: client}}
+	return &history.HoldInterval{Holding: history.Holding{Client: client}}
 }
 
 // lastCall returns the last Extend or Release that matches and began before the violation, or nil.

@@ -193,7 +193,7 @@ func (v *violation) origin(l *leftover) history.Span {
 
 	s.From = max(l.call.From, s.From-fanOut)
 	s.To = min(s.To, l.call.To)
-	for _, b := range v.Beliefs {
+	for _, b := range v.HoldIntervals {
 		if b.Call == l.call.Number {
 			s.To = max(s.To, b.To, b.Released)
 		}

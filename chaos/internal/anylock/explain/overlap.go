@@ -15,7 +15,7 @@ import (
 // An overlap is a violation in which the second hold began during the first.
 type overlap struct {
 	*violation
-	first, second *history.Belief
+	first, second *history.HoldInterval
 	claims        []Claim
 	isEarliest    bool // the run has no earlier violation
 }
@@ -36,7 +36,7 @@ func (o *overlap) cause() rules.Breach {
 
 // renewedByFailure applies if either hold rests on a validity that grew in a failed extension.
 func (o *overlap) renewedByFailure() rules.Breach {
-	for _, hold := range []*history.Belief{o.second, o.first} {
+	for _, hold := range []*history.HoldInterval{o.second, o.first} {
 		_, success := o.lastSuccess(hold)
 		failure := o.lastCall(func(e *history.Event) bool {
 			return e.Kind == history.Extended && e.Token == hold.Token && success.To < e.At && e.At <= o.To
@@ -57,7 +57,7 @@ func (o *overlap) renewedByFailure() rules.Breach {
 }
 
 // claimedUntil returns the latest end of a validity that the holder had reported by the given time.
-func (o *overlap) claimedUntil(hold *history.Belief, by time.Duration) (until time.Duration) {
+func (o *overlap) claimedUntil(hold *history.HoldInterval, by time.Duration) (until time.Duration) {
 	for i := range o.Events {
 		if e := &o.Events[i]; e.Kind == history.Holds && e.Token == hold.Token && e.At <= by && e.Until > e.At {
 			until = max(until, e.Until)
@@ -98,7 +98,7 @@ func (o *overlap) roundedTTL() rules.Breach {
 // sharedValue applies if two clients acquired the lock with the same arguments, so that no node can tell
 // their keys apart.
 func (o *overlap) sharedValue() rules.Breach {
-	acquisition := func(hold *history.Belief) []*command {
+	acquisition := func(hold *history.HoldInterval) []*command {
 		return o.transcript.sentByLocked(hold.Client, history.Span{From: hold.Asked, To: hold.From})
 	}
 	first, second := acquisition(o.first), acquisition(o.second)
@@ -144,7 +144,7 @@ func (o *overlap) smallQuorum() rules.Breach {
 	if len(o.usedNodes()) < o.Quorum { // such a lock has its own quorum, which may be safe
 		return rules.Breach{}
 	}
-	for _, hold := range []*history.Belief{o.second, o.first} {
+	for _, hold := range []*history.HoldInterval{o.second, o.first} {
 		name, call := o.lastSuccess(hold)
 		votes := o.transcript.votesLocked(hold.Client, call, o.Nodes)
 		if n := len(votes.agreed); 0 < n && n < o.Quorum {
@@ -175,7 +175,7 @@ func (o *overlap) unfinishedExtension() (b rules.Breach) {
 // lateCall applies if a former holder extended or released its expired lock during the first hold.
 func (o *overlap) lateCall() (b rules.Breach) {
 	late := o.lastCall(func(e *history.Event) bool {
-		former := o.BeliefOf(e)
+		former := o.HoldIntervalOf(e)
 		// A release that is on time begins as soon as its hold ends.
 		isLate := former != nil && former.To <= o.first.From && e.Called-former.To > o.MaxTTL/100
 		return isLate && e.Called >= o.first.From
@@ -258,7 +258,7 @@ func (o *overlap) mustHaveKeys() bool {
 
 // lastSuccess returns the name and the span of the last call that acquired or extended a hold before
 // the overlap.
-func (o *overlap) lastSuccess(hold *history.Belief) (name string, call history.Span) {
+func (o *overlap) lastSuccess(hold *history.HoldInterval) (name string, call history.Span) {
 	extend := o.lastCall(func(e *history.Event) bool {
 		return e.Kind == history.Extended && e.Token == hold.Token && e.Class == history.OK && e.At <= o.To
 	})
@@ -271,9 +271,9 @@ func (o *overlap) lastSuccess(hold *history.Belief) (name string, call history.S
 
 // grantOf returns the interval that began with the acquisition of a hold's lock. That is hold itself,
 // unless the lock has ended and then become valid again.
-func (o *overlap) grantOf(hold *history.Belief) *history.Belief {
-	for i := range slices.Backward(o.Beliefs) {
-		if b := &o.Beliefs[i]; b.Grant && b.Holding == hold.Holding && b.From <= hold.From {
+func (o *overlap) grantOf(hold *history.HoldInterval) *history.HoldInterval {
+	for i := range slices.Backward(o.HoldIntervals) {
+		if b := &o.HoldIntervals[i]; b.Grant && b.Holding == hold.Holding && b.From <= hold.From {
 			return b
 		}
 	}

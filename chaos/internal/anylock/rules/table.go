@@ -177,7 +177,7 @@ func (r *Run) hasExtension() bool {
 		return true
 	}
 
-	holds := r.History.Intervals().Beliefs
+	holds := r.History.Intervals().HoldIntervals
 	for i := 1; i < len(holds); i++ {
 		hold, next := holds[i-1], holds[i]
 		if min(hold.To, next.From)-hold.From > r.History.MaxTTL*3/2 {

@@ -128,7 +128,7 @@ func TestAKilledJobDoesNotOverlapTheNextJob(t *testing.T) {
 	other.acquire(false, time.Hour).use(0, false)
 	first.use(time.Hour, false) // the harness notices the crash only now
 	h := &history.History{Events: r.Log.Events()}
-	assert.Len(t, h.Intervals().Beliefs, 2)
+	assert.Len(t, h.Intervals().HoldIntervals, 2)
 	assert.Zero(t, check.Overlaps(h).Count)
 }
 

@@ -31,8 +31,8 @@ func (x *index) absences() (wrong Findings) {
 	}
 	type use struct{ client, node int }
 	missed := map[use]int{}
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		asked := history.Span{From: b.Asked, To: b.From}
 		for node := 1; node <= x.Nodes && b.Grant; node++ {
 			u := use{b.Client, node}

@@ -106,8 +106,8 @@ func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient)
 		}
 		of.add(c.Client, s)
 	}
-	for _, i := range n.Beliefs {
-		b := &x.Beliefs[i]
+	for _, i := range n.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		s := history.Span{From: b.Asked, To: max(b.To, b.Released)}
 		left := history.Span{From: b.From, To: x.keysEnd(s, nodeFaults)}
 		held.add(b.Client, left)

@@ -52,7 +52,7 @@ func (x *index) confirms() (wrong Findings) {
 // A doubt is a period in which a holder must confirm its lock on a node.
 type doubt struct {
 	history.Span
-	hold  *history.Belief
+	hold  *history.HoldInterval
 	node  int
 	cause string // what the node did at the start of the period
 }
@@ -69,8 +69,8 @@ func (x *index) restartDoubts() (doubts []doubt) {
 		// The nodes of one step come back a few nanoseconds apart.
 		afterStep := history.Span{From: back.From + time.Microsecond, To: back.To}
 
-		for i := range x.Beliefs {
-			b := &x.Beliefs[i]
+		for i := range x.HoldIntervals {
+			b := &x.HoldIntervals[i]
 			if b.From <= back.From && b.To > back.To && isCalm(b.Client, afterStep) {
 				doubts = append(doubts, doubt{Span: back, hold: b, node: restart.Node, cause: "came back"})
 			}
@@ -84,8 +84,8 @@ func (x *index) lossDoubts() (doubts []doubt) {
 		return nil
 	}
 
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		for _, k := range x.keysByToken()[b.Token] {
 			due := history.Span{From: k.To, To: k.To + trackAfter + confirmRounds*x.Timeout}
 			isHeld := b.From <= due.From && due.To < min(b.To, x.End)
@@ -122,7 +122,7 @@ func isRestart(fault string) bool {
 
 // isConfirmed reports whether the node extended or set the key of b during s, or had another key when
 // the holder asked it to.
-func (x *index) isConfirmed(b *history.Belief, node int, s history.Span) bool {
+func (x *index) isConfirmed(b *history.HoldInterval, node int, s history.Span) bool {
 	var asked []history.Span
 	if x.Backend == "wire" { // it does not record requests, so they may have arrived at any time
 		asked = append(asked, s)

@@ -28,8 +28,8 @@ func (x *index) costs() (wrong Findings) {
 		return Findings{}
 	}
 	grants := 0
-	for i := range x.Beliefs {
-		if b := &x.Beliefs[i]; b.Grant && b.From > first.At && b.From <= last.At {
+	for i := range x.HoldIntervals {
+		if b := &x.HoldIntervals[i]; b.Grant && b.From > first.At && b.From <= last.At {
 			grants++
 		}
 	}

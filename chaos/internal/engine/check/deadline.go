@@ -89,7 +89,7 @@ func (x *index) isHeld(holds, e *history.Event) bool {
 	if e == holds {
 		return holds.Until > e.At
 	}
-	b := x.BeliefOf(holds)
+	b := x.HoldIntervalOf(holds)
 	return b != nil && e.At < b.To
 }
 

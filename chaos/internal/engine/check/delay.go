@@ -16,8 +16,8 @@ func (x *index) bareGrants(s *Stats) (early Findings) {
 		return Findings{}
 	}
 	keys, votersOf := x.keysByToken(), x.voters()
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		if !b.Grant || x.disrupted.clock[b.Client].Meet(history.Span{From: b.Asked, To: b.From}) {
 			continue
 		}

@@ -67,6 +67,6 @@ func TestAReleaseMustReportAMaskedLossUnlessTheLockExpiresMeanwhile(t *testing.T
 		s := lossGuarded().asks(0, 1).votes(1, 1, 2, 3).holds(10, 1, "a", 900)
 		s.fault(500, plan.Flush, 3, 0).keeps(500, 3, 1, "a", 500).heals(500, plan.Flush, 3, 0)
 		s.releases(895, 1, "a").released(returned, history.OK, 895).Reliable = true
-		assert.Equal(t, wrong, check.Lies(&s.History).Count, returned)
+		assert.Equal(t, wrong, check.FalseResults(&s.History).Count, returned)
 	}
 }

@@ -64,7 +64,7 @@ func TestAClientFaultExemptsOnlyWhatItCanAffect(t *testing.T) {
 		{"held after expiry, clock step", check.Looks, lateCheck, step, []int{7005, 7550}, []int{6999, 7601}},
 		{"held after expiry, clock rate", check.Looks, lateCheck, rate, []int{6900}, []int{5999, 7601}},
 		{"held after expiry, pause", check.Looks, lateCheck, pause, nil, []int{6590}},
-		{"released after expiry, clock step", check.Lies, lateRelease, step, []int{7100}, []int{6999, 7611}},
+		{"released after expiry, clock step", check.FalseResults, lateRelease, step, []int{7100}, []int{6999, 7611}},
 		{"false loss, clock step", check.FalseLosses, falseLoss, step, []int{7050}, []int{6999, 7111}},
 		{"key of a failed attempt, crash", check.Undone, orphan, crash, []int{4000, 8100}, []int{3900, 8101}},
 		{"key of a failed attempt, pause", check.Undone, orphan, pause, []int{8000}, []int{7500, 8101}},

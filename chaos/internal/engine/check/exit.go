@@ -13,7 +13,7 @@ func ExitStatus(v Verdict) int {
 	switch {
 	case v.OK():
 		return ExitPass
-	case v == ProvedNothing:
+	case v == InconclusiveRun:
 		return ExitInconclusive
 	}
 	return ExitFail

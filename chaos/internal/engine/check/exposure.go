@@ -21,7 +21,7 @@ func Harmless(h *history.History, isValidityChecked bool) []string {
 }
 
 func (x *index) harmless(isValidityChecked bool) (reasons []string) {
-	if len(x.Beliefs) == 0 { // such a run has too few grants anyway
+	if len(x.HoldIntervals) == 0 { // such a run has too few grants anyway
 		return nil
 	}
 
@@ -52,7 +52,7 @@ func (x *index) harmless(isValidityChecked bool) (reasons []string) {
 // whyHarmless returns "" if any of the episodes could have broken the lock. They have the same fault and size.
 func (x *index) whyHarmless(episodes []*history.Episode, isValidityChecked bool) string {
 	first := episodes[0]
-	episodes = slices.DeleteFunc(episodes, func(e *history.Episode) bool { return e.To < x.Beliefs[0].From })
+	episodes = slices.DeleteFunc(episodes, func(e *history.Episode) bool { return e.To < x.HoldIntervals[0].From })
 	switch {
 	case len(episodes) == 0:
 		return first.Fault + " ended before the first grant, so make it start later or last longer"
@@ -94,9 +94,9 @@ func (x *index) needsNoHold(e *history.Episode) bool {
 }
 
 // holdsDuring returns the holds that an episode met. A fault of a client meets only that client's holds.
-func (x *index) holdsDuring(e *history.Episode) (holds []*history.Belief) {
-	for i := range x.Beliefs {
-		hold := &x.Beliefs[i]
+func (x *index) holdsDuring(e *history.Episode) (holds []*history.HoldInterval) {
+	for i := range x.HoldIntervals {
+		hold := &x.HoldIntervals[i]
 		span := hold.Span
 		if e.OfClient() {
 			if hold.Client != e.Client {
@@ -141,8 +141,8 @@ func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChec
 // fastestGrant returns the shortest time in which a client has acquired a lock.
 func (x *index) fastestGrant() time.Duration {
 	fastest := x.End
-	for i := range x.Beliefs {
-		if b := &x.Beliefs[i]; b.Grant {
+	for i := range x.HoldIntervals {
+		if b := &x.HoldIntervals[i]; b.Grant {
 			fastest = min(fastest, b.From-b.Asked)
 		}
 	}
@@ -151,7 +151,7 @@ func (x *index) fastestGrant() time.Duration {
 
 // isMetBy reports whether a hold that met the episode was long enough. A hold whose lock expired or
 // was lost counts too, because ending the hold early is a correct response to the fault.
-func (n holdNeed) isMetBy(hold *history.Belief, e *history.Episode) bool {
+func (n holdNeed) isMetBy(hold *history.HoldInterval, e *history.Episode) bool {
 	switch {
 	case n.rest > 0 && hold.From > e.From: // its keys were set after the loss
 		return false

@@ -96,7 +96,7 @@ func (x *index) awaitsHolder(c *history.Call, s history.Span) bool {
 		return false
 	}
 
-	isHeld := slices.ContainsFunc(x.Beliefs, func(b history.Belief) bool {
+	isHeld := slices.ContainsFunc(x.HoldIntervals, func(b history.HoldInterval) bool {
 		return b.Name == c.Name && b.From <= s.From && b.To >= s.To
 	})
 	hasQuorum := len(x.healthyNodes(0)(c.Client, history.Span{From: s.From, To: s.To - 1})) >= x.Quorum

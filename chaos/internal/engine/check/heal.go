@@ -39,7 +39,7 @@ func (x *index) heals() (wrong Findings) {
 			healed[place{e.Node, e.Token}] = append(healed[place{e.Node, e.Token}], e.At)
 			// An attempt that the loss guard delays requests votes with the repair command. Such a
 			// request may still be queued when the lock is granted, and is not a repair.
-			if b := x.BeliefOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
+			if b := x.HoldIntervalOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
 				continue
 			}
 			since := x.earliestExtension(e, lastMissing[place{e.Node, e.Token}])
@@ -94,7 +94,7 @@ func (x *index) missedRepairs(healed map[place][]time.Duration, wrong *Findings)
 		case history.Extended:
 			for _, m := range missing[e.Token] {
 				due := e.At + 2*x.Timeout
-				b := x.BeliefOf(e)
+				b := x.HoldIntervalOf(e)
 				if e.Class != history.OK || m.At < e.Called || b == nil || b.To <= due || !isCalm(e.Client, history.Span{From: e.Called, To: due}) {
 					continue
 				}

@@ -134,8 +134,8 @@ func known(what string, number int) string {
 func (x *index) count(s *Stats) {
 	s.Events, s.Names, s.Attempts = len(x.Events), len(x.Locks), len(x.Calls)
 	s.Failed, s.Faults = map[string]int{}, map[string]FaultCount{}
-	for i := range x.Beliefs {
-		if b := &x.Beliefs[i]; b.Grant {
+	for i := range x.HoldIntervals {
+		if b := &x.HoldIntervals[i]; b.Grant {
 			s.Grants++
 			if x.Healed >= 0 && b.From >= x.Healed {
 				s.GrantsHealed++
@@ -170,9 +170,9 @@ func (x *index) count(s *Stats) {
 func (x *index) lossesWhileHeld() (count int) {
 	for i := range x.Faults {
 		e := &x.Faults[i]
-		held := func(b history.Belief) bool { return b.From <= e.From && e.From < b.To }
+		held := func(b history.HoldInterval) bool { return b.From <= e.From && e.From < b.To }
 		losesKeys := plan.LossOf(e.Fault) != plan.NoLoss || isClockStep(e)
-		if losesKeys && slices.ContainsFunc(x.Beliefs, held) {
+		if losesKeys && slices.ContainsFunc(x.HoldIntervals, held) {
 			count++
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Dirt lists the keys and goroutines that a run leaked, and the keys that it wrongly deleted.
-type Dirt struct {
+// LeakedKeys lists the keys and goroutines that a run leaked, and the keys that it wrongly deleted.
+type LeakedKeys struct {
 	Orphans    Findings // keys without a holder, found after their cleanup deadline
 	Foreign    Findings // keys that were deleted on behalf of another token
 	WithoutTTL Findings // keys that would never expire
@@ -28,16 +28,16 @@ type Dirt struct {
 //     because a duplicated request may queue for the lock again and set its key much later. The
 //     last fault and the last crash must also be more than one TTL before Calm. The keys of an
 //     unused ticket, or of a lock that was lost and never released, may stay until they expire.
-func Hygiene(h *history.History) Dirt { return newIndex(h).hygiene() }
+func Hygiene(h *history.History) LeakedKeys { return newIndex(h).hygiene() }
 
-func (x *index) hygiene() Dirt {
-	var d Dirt
+func (x *index) hygiene() LeakedKeys {
+	var d LeakedKeys
 	limit, strict := x.orphanLimit()
-	believed := map[string]time.Duration{} // the end of each token's last hold interval
+	heldUntil := map[string]time.Duration{} // the end of each token's last hold interval
 	abandoned := map[string]bool{}
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
-		believed[b.Token] = max(believed[b.Token], b.To)
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
+		heldUntil[b.Token] = max(heldUntil[b.Token], b.To)
 		abandoned[b.Token] = b.Ended == history.Lost && b.Released == 0
 	}
 	tickets := x.ticketDuties()
@@ -67,12 +67,12 @@ func (x *index) hygiene() Dirt {
 				at = max(limit, kept[k]+x.lease()+1)
 			}
 			if strict && abandoned[e.Token] {
-				at = max(at, believed[e.Token]+x.lease()+1)
+				at = max(at, heldUntil[e.Token]+x.lease()+1)
 			}
 			switch {
 			case e.Until == 0:
 				d.WithoutTTL.add(leftover(e, "node %d has the key of token %s without a TTL"))
-			case x.Calm < 0 || e.At < x.Calm || believed[e.Token] >= e.At:
+			case x.Calm < 0 || e.At < x.Calm || heldUntil[e.Token] >= e.At:
 			case e.At >= at:
 				d.Orphans.add(leftover(e, "node %d still had the key of token %s, "+(e.At-x.Calm).String()+" after all locks were released"))
 			default:

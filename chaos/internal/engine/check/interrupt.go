@@ -130,14 +130,14 @@ func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
 func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 	tickets := x.ticketDuties()
 	holds := func(i int) bool {
-		b := &x.Beliefs[i]
+		b := &x.HoldIntervals[i]
 		ended := max(b.Released, tickets[b.Token].detached) // when Release or Detach returned
 		if ended == 0 && b.Ended == history.Release {
 			ended = x.nextCrash(b.Client, b.To) // that call was still running when its client crashed
 		}
 		return b.Client == c.Client && b.From <= c.To && c.To <= max(b.To, ended)
 	}
-	if slices.ContainsFunc(l.Beliefs, holds) {
+	if slices.ContainsFunc(l.HoldIntervals, holds) {
 		return true
 	}
 
@@ -177,7 +177,7 @@ func (x *index) hadQuorum(c *history.Call, since time.Duration, keys map[string]
 }
 
 func (x *index) wasHeldThroughout(l *history.Lock, s history.Span) bool {
-	return slices.ContainsFunc(l.Beliefs, func(i int) bool {
-		return x.Beliefs[i].From <= s.From && s.To <= x.Beliefs[i].To
+	return slices.ContainsFunc(l.HoldIntervals, func(i int) bool {
+		return x.HoldIntervals[i].From <= s.From && s.To <= x.HoldIntervals[i].To
 	})
 }

@@ -35,8 +35,8 @@ func TestTheVerdictFollowsFromThePlansClass(t *testing.T) {
 		{"quiet in model", history.InModel, quiet(), enough, check.AsPromised},
 		{"quiet with slack", history.Slack, quiet(), enough, check.AsPromised},
 		{"quiet out of model", history.OutOfModel, quiet(), enough, check.Unexpected},
-		{"too quiet in model", history.InModel, quiet(), tooMany, check.ProvedNothing},
-		{"too quiet out of model", history.OutOfModel, quiet(), tooMany, check.ProvedNothing},
+		{"too quiet in model", history.InModel, quiet(), tooMany, check.InconclusiveRun},
+		{"too quiet out of model", history.OutOfModel, quiet(), tooMany, check.InconclusiveRun},
 		{"overlap in model", history.InModel, broken(), enough, check.Violation},
 		{"overlap with slack", history.Slack, broken(), enough, check.Violation},
 		{"overlap out of model", history.OutOfModel, broken(), enough, check.UnsafeDetected},
@@ -57,9 +57,9 @@ func TestTheVerdictFollowsFromThePlansClass(t *testing.T) {
 		{"an orphan out of model", history.OutOfModel, broken().calm(300).finds(1400, 1, "c", 1500), enough, check.UnsafeDetected},
 		{"stuck in model", history.InModel, quiet().healed(300).asks(300, 3).ends(5000, 0), enough, check.Violation},
 		{"stuck out of model", history.OutOfModel, broken().healed(300).asks(300, 3).ends(5000, 0), enough, check.UnsafeDetected},
-		{"a lie about the holder in model", history.InModel, quiet().asks(2000, 3).fails(2001, 3, history.IsHeld, 0), enough, check.Violation},
-		{"events out of order", history.InModel, quiet().ends(0, 0), enough, check.ProvedNothing},
-		{"clocks that break A1", history.InModel, quiet().measures(200, 1, 0, 0).measures(300, 1, 0, 50), enough, check.ProvedNothing},
+		{"a false result about the holder in model", history.InModel, quiet().asks(2000, 3).fails(2001, 3, history.IsHeld, 0), enough, check.Violation},
+		{"events out of order", history.InModel, quiet().ends(0, 0), enough, check.InconclusiveRun},
+		{"clocks that break A1", history.InModel, quiet().measures(200, 1, 0, 0).measures(300, 1, 0, 50), enough, check.InconclusiveRun},
 		{"clocks that break A1, out of model", history.OutOfModel, broken().measures(200, 1, 0, 0).measures(300, 1, 0, 50), enough, check.UnsafeDetected},
 	} {
 		t.Run(test.what, func(t *testing.T) {

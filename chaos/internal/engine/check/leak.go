@@ -74,8 +74,8 @@ func (x *index) findTicketDuties() map[string]duty {
 // Resume or a lock set. The function reports false for other keys.
 func (x *index) duties() func(*history.Key) (duty, bool) {
 	tickets, granted := x.ticketDuties(), map[string]bool{}
-	for i := range x.Beliefs {
-		granted[x.Beliefs[i].Token] = true
+	for i := range x.HoldIntervals {
+		granted[x.HoldIntervals[i].Token] = true
 	}
 	type caller struct {
 		client int

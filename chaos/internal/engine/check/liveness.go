@@ -101,7 +101,7 @@ func (x *index) afterCrash(n *history.Lock, s liveness.Stretch, quiet func(clien
 	}
 }
 
-func stuck(name string, s history.Span, b *history.Belief, text string) Finding {
+func stuck(name string, s history.Span, b *history.HoldInterval, text string) Finding {
 	f := Finding{
 		Check: CheckLiveness, Name: name, From: s.From, To: s.To,
 		Text: fmt.Sprintf("%q was requested and free for %v, but not granted, %s", name, s.To-s.From, text),

@@ -27,14 +27,14 @@ func (x *index) losses() Findings {
 		return Findings{}
 	}
 	var wrong Findings
-	add := func(b *history.Belief, what string) {
+	add := func(b *history.HoldInterval, what string) {
 		wrong.add(Finding{
 			Check: CheckLoss, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
 			Text: fmt.Sprintf("the lock %q of %s (token %s) %s", b.Name, history.Owner(b.Client), short(b.Token), what),
 		})
 	}
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		switch {
 		case x.disrupted.timers[b.Client].Meet(history.Span{From: b.Asked, To: b.To + timerSlack}):
 		case b.Grant && b.Until <= b.From:

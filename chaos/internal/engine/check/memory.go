@@ -44,7 +44,7 @@ func (x *index) counterValues() map[string][]counterValue {
 			continue
 		}
 		fence := e.Fence
-		if b := x.BeliefOf(e); b != nil && e.Text != "" {
+		if b := x.HoldIntervalOf(e); b != nil && e.Text != "" {
 			fence = max(fence, b.Fence)
 		}
 		if fence > 0 {

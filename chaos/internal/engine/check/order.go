@@ -30,22 +30,22 @@ const (
 
 // A turnGrant is a grant of a lock and its role in its client's turn.
 type turnGrant struct {
-	*history.Belief
+	*history.HoldInterval
 	handoff bool // the grant does not begin a turn
 	extra   bool // the grant exceeds maxRun, and maxTurnAge allows it
 }
 
 // grantsInTurns returns the grants of l in order.
 func (x *index) grantsInTurns(l *history.Lock) (grants []turnGrant) {
-	var first, last *history.Belief // of the current turn
+	var first, last *history.HoldInterval // of the current turn
 	handoffs := 0
-	for _, i := range l.Beliefs {
-		b := &x.Beliefs[i]
+	for _, i := range l.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		if !b.Grant {
 			continue
 		}
 
-		g := turnGrant{Belief: b, handoff: last != nil && last.Client == b.Client && b.Asked <= last.To}
+		g := turnGrant{HoldInterval: b, handoff: last != nil && last.Client == b.Client && b.Asked <= last.To}
 		if g.handoff {
 			handoffs++
 			g.extra = handoffs >= maxRun && last.To-first.From <= maxTurnAge && handoffs <= x.waitingAtRelease(l, first)
@@ -59,7 +59,7 @@ func (x *index) grantsInTurns(l *history.Lock) (grants []turnGrant) {
 }
 
 // waitingAtRelease returns how many other callers of the same client were queued when b ended.
-func (x *index) waitingAtRelease(l *history.Lock, b *history.Belief) (waiting int) {
+func (x *index) waitingAtRelease(l *history.Lock, b *history.HoldInterval) (waiting int) {
 	for _, i := range l.Calls {
 		c := &x.Calls[i]
 		isQueued := !c.Try && !c.Polls && c.From <= b.To && c.To >= b.To
@@ -112,7 +112,7 @@ func (x *index) turns() (wrong Findings) {
 func (x *index) passedBy(grants []turnGrant, c *history.Call, most overtaking) (client int, got overtaking) {
 	by := map[int]overtaking{}
 	for _, b := range grants {
-		if b.extra || b.Client == c.Client || b.Asked <= c.From || b.From >= c.To || !x.queues(b.Belief) {
+		if b.extra || b.Client == c.Client || b.Asked <= c.From || b.From >= c.To || !x.queues(b.HoldInterval) {
 			continue
 		}
 		o := by[b.Client]
@@ -140,7 +140,7 @@ func (x *index) servedBefore(l *history.Lock, c *history.Call) (served int) {
 	return served
 }
 
-func (x *index) queues(b *history.Belief) bool {
+func (x *index) queues(b *history.HoldInterval) bool {
 	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
 	return c != nil && !c.Try && !c.Polls && c.Set == 0
 }

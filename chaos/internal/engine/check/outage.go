@@ -49,8 +49,8 @@ func (x *index) outages() (wrong Findings) {
 			nodes = o.acquiring(e, c)
 		case e.Kind == history.Extended:
 			nodes = o.extending(e)
-		case e.Kind == history.Released && x.BeliefOf(e) != nil:
-			nodes = o.releasing(e, x.BeliefOf(e))
+		case e.Kind == history.Released && x.HoldIntervalOf(e) != nil:
+			nodes = o.releasing(e, x.HoldIntervalOf(e))
 		default:
 			nodes = o.ifAll(o.healthy(e.Client, called))
 		}
@@ -146,7 +146,7 @@ func (o outageCheck) lastAttempt(client int, name string, called history.Span) a
 	for i := end - 1; i >= 0 && o.Events[i].At >= called.From; i-- {
 		e := &o.Events[i]
 		isOwnWrite := e.Kind == history.Kept && e.Client == client && e.Name == name
-		if !isOwnWrite || o.BeliefOf(e) != nil { // a key that is held belongs to another call
+		if !isOwnWrite || o.HoldIntervalOf(e) != nil { // a key that is held belongs to another call
 			continue
 		}
 		if token == "" && e.At >= recent {
@@ -176,7 +176,7 @@ func (o outageCheck) extending(e *history.Event) []int {
 // releasing returns the nodes that could have confirmed the release of b that ended with e: those
 // that had the key when the delete arrived, and those that had answered every SET. The client sends a
 // SET while it acquires the lock, and to repair a node that lacks the key.
-func (o outageCheck) releasing(e *history.Event, b *history.Belief) []int {
+func (o outageCheck) releasing(e *history.Event, b *history.HoldInterval) []int {
 	alwaysHealthy := o.healthy(e.Client, history.Span{From: b.Asked, To: e.At})
 	healthyAtGrant := o.healthy(e.Client, history.Span{From: b.Asked, To: b.From + o.Timeout})
 	neverRepaired := filter(healthyAtGrant, func(node int) bool { return o.kept(node, e.Token, b.From, b.To) })

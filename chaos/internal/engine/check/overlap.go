@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Overlaps finds every pair of overlapping hold intervals ([history.Belief]) of the same lock,
+// Overlaps finds every pair of overlapping hold intervals ([history.HoldInterval]) of the same lock,
 // including two intervals of the same client. An interval that ends at the instant at which another
 // begins does not overlap it.
 //
@@ -36,12 +36,12 @@ func (x *index) overlaps() Findings {
 	for _, n := range x.Locks {
 		var found Findings
 		live := &byEnd{x: x}
-		for _, i := range n.Beliefs {
-			b := &x.Beliefs[i]
+		for _, i := range n.HoldIntervals {
+			b := &x.HoldIntervals[i]
 			if b.From == b.To {
 				continue // an empty interval cannot overlap another
 			}
-			for len(live.of) > 0 && x.Beliefs[live.of[0]].To <= b.From {
+			for len(live.of) > 0 && x.HoldIntervals[live.of[0]].To <= b.From {
 				heap.Pop(live)
 			}
 			for at, other := range live.of {
@@ -49,7 +49,7 @@ func (x *index) overlaps() Findings {
 					found.Count += len(live.of) - at // count the other pairs without listing them
 					break
 				}
-				found.add(overlap(&x.Beliefs[other], b))
+				found.add(overlap(&x.HoldIntervals[other], b))
 			}
 			heap.Push(live, i)
 		}
@@ -58,7 +58,7 @@ func (x *index) overlaps() Findings {
 	return all
 }
 
-func overlap(a, b *history.Belief) Finding {
+func overlap(a, b *history.HoldInterval) Finding {
 	from, to := max(a.From, b.From), min(a.To, b.To)
 	return Finding{
 		Check: CheckOverlap, Name: a.Name, From: from, To: to,
@@ -74,10 +74,12 @@ type byEnd struct {
 	of []int
 }
 
-func (h *byEnd) Len() int           { return len(h.of) }
-func (h *byEnd) Less(i, j int) bool { return h.x.Beliefs[h.of[i]].To < h.x.Beliefs[h.of[j]].To }
-func (h *byEnd) Swap(i, j int)      { h.of[i], h.of[j] = h.of[j], h.of[i] }
-func (h *byEnd) Push(v any)         { h.of = append(h.of, v.(int)) }
+func (h *byEnd) Len() int { return len(h.of) }
+func (h *byEnd) Less(i, j int) bool {
+	return h.x.HoldIntervals[h.of[i]].To < h.x.HoldIntervals[h.of[j]].To
+}
+func (h *byEnd) Swap(i, j int) { h.of[i], h.of[j] = h.of[j], h.of[i] }
+func (h *byEnd) Push(v any)    { h.of = append(h.of, v.(int)) }
 
 func (h *byEnd) Pop() any {
 	last := len(h.of) - 1

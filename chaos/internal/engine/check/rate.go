@@ -67,11 +67,11 @@ func GrantRate(h *history.History) Rates {
 	var r Rates
 	nodes, elsewhere := map[int]int{}, 0 // active node faults by node, and other active faults
 	var since time.Duration
-	next := 0 // index into x.Beliefs
+	next := 0 // index into x.HoldIntervals
 	pass := func(until time.Duration) {
 		grants := 0
-		for ; next < len(x.Beliefs) && x.Beliefs[next].From < until; next++ {
-			if b := &x.Beliefs[next]; b.Grant && b.From >= from && b.From < to {
+		for ; next < len(x.HoldIntervals) && x.HoldIntervals[next].From < until; next++ {
+			if b := &x.HoldIntervals[next]; b.Grant && b.From >= from && b.From < to {
 				grants++
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// This file holds the reference implementations of Looks, Lies, Outages and Durations.
+// This file holds the reference implementations of Looks, FalseResults, Outages and Durations.
 
 // hasExpired returns the expiry of e's lock, and reports whether the lock's remaining validity at
 // the given time was certainly below the duration left.
@@ -57,8 +57,8 @@ func (h reference) looks() (all []string) {
 	return all
 }
 
-func (h reference) lies() (all []string) {
-	beliefs, _ := h.beliefs()
+func (h reference) falseResults() (all []string) {
+	holdIntervals, _ := h.holdIntervals()
 	for _, e := range h.Events {
 		if e.Kind != history.Released || e.Class != history.OK || e.Called == 0 {
 			continue
@@ -74,7 +74,7 @@ func (h reference) lies() (all []string) {
 			continue
 		}
 		asked := time.Duration(-1)
-		for _, b := range beliefs {
+		for _, b := range holdIntervals {
 			if b.client == e.Client && b.token == e.Token && b.from <= e.At {
 				asked = b.asked
 			}
@@ -153,7 +153,7 @@ func (h reference) isHealthy(node, client int, from, to time.Duration) bool {
 }
 
 func (h reference) outages() (all []string) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	for _, e := range h.Events {
 		if e.Class != history.NoQuorum || !h.Quick {
 			continue
@@ -161,9 +161,9 @@ func (h reference) outages() (all []string) {
 		if (e.Text == history.NoEvidence || e.Text == history.KnownOutage) && e.At-h.called(e) < 6*h.Timeout {
 			continue
 		}
-		held, wasHeld := lastHold(beliefs, e)
+		held, wasHeld := lastHold(holdIntervals, e)
 		from, before := h.called(e), max(2*h.Timeout, h.Clean-h.Timeout-time.Second)+time.Millisecond
-		lateVoters := h.lateVoters(e, beliefs)
+		lateVoters := h.lateVoters(e, holdIntervals)
 		spared, able := 0, 0
 		for node := 1; node <= h.Nodes; node++ {
 			if !h.isHealthy(node, e.Client, from-before, e.At) {
@@ -189,8 +189,8 @@ func (h reference) outages() (all []string) {
 }
 
 // lastHold returns the latest hold interval of e's client and token that had begun by then.
-func lastHold(beliefs []holdInterval, e history.Event) (last holdInterval, ok bool) {
-	for _, b := range beliefs {
+func lastHold(holdIntervals []holdInterval, e history.Event) (last holdInterval, ok bool) {
+	for _, b := range holdIntervals {
 		if b.client == e.Client && b.token == e.Token && b.from <= e.At {
 			last, ok = b, true
 		}
@@ -224,10 +224,10 @@ func (h reference) hadThroughout(node int, b holdInterval) bool {
 
 // lateVoters returns the nodes that set the key of the last attempt before the failure e, if they
 // were a quorum and the attempt's validity had run out. Otherwise it returns nil.
-func (h reference) lateVoters(e history.Event, beliefs []holdInterval) map[int]bool {
+func (h reference) lateVoters(e history.Event, holdIntervals []holdInterval) map[int]bool {
 	var writes []history.Event
 	for _, w := range h.Events {
-		_, isHeld := lastHold(beliefs, w)
+		_, isHeld := lastHold(holdIntervals, w)
 		if w.Kind == history.Kept && w.Client == e.Client && w.Name == e.Name && !isHeld && w.At >= h.called(e) && w.At <= e.At {
 			writes = append(writes, w)
 		}

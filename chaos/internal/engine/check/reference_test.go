@@ -51,9 +51,9 @@ type holdInterval struct {
 	event           int // the index of the interval's first event
 }
 
-// beliefs returns the hold intervals in the order in which they began, and the number of revivals
+// holdIntervals returns the hold intervals in the order in which they began, and the number of revivals
 // among them.
-func (h reference) beliefs() (all []holdInterval, revivals int) {
+func (h reference) holdIntervals() (all []holdInterval, revivals int) {
 	seen := map[string]bool{}
 	for i, e := range h.Events {
 		id := fmt.Sprint(e.Client, "/", e.Token)
@@ -157,9 +157,9 @@ func (h reference) calls() (all []acquisition) {
 }
 
 func (h reference) overlaps() (all []string) {
-	beliefs, _ := h.beliefs()
-	for i, a := range beliefs {
-		for _, b := range beliefs[:i] {
+	holdIntervals, _ := h.holdIntervals()
+	for i, a := range holdIntervals {
+		for _, b := range holdIntervals[:i] {
 			if from, to := max(a.from, b.from), min(a.to, b.to); a.name == b.name && from < to {
 				all = append(all, found(a.name, from, to))
 			}
@@ -170,9 +170,9 @@ func (h reference) overlaps() (all []string) {
 
 // store returns the violations, the number of lost updates and the number of stale writes.
 func (h reference) store() (all []string, lost, stale int) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	state := func(w history.Event) (granted, inTime bool) {
-		for _, b := range beliefs {
+		for _, b := range holdIntervals {
 			if b.client == w.Client && b.token == w.Token && b.name == w.Name && b.from <= w.At {
 				granted, inTime = true, b.to >= w.At // the latest matching interval decides
 			}
@@ -279,7 +279,7 @@ func (h reference) last(kind history.Kind) time.Duration {
 
 // stuck returns the liveness findings. It examines the history one tick at a time.
 func (h reference) stuck(tick time.Duration) (all []string) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	healed := h.last(history.Healed)
 	for _, name := range h.names() {
 		asked := func(t time.Duration) bool { // whether the lock is requested from t to t+tick
@@ -301,19 +301,19 @@ func (h reference) stuck(tick time.Duration) (all []string) {
 			return before >= 0 && after >= 0 && after-before <= h.Bound
 		}
 		held := func(t time.Duration) bool {
-			return slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.name == name && b.from <= t && b.to > t })
+			return slices.ContainsFunc(holdIntervals, func(b holdInterval) bool { return b.name == name && b.from <= t && b.to > t })
 		}
 		begins := func(t time.Duration) bool {
-			return slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.name == name && b.from == t })
+			return slices.ContainsFunc(holdIntervals, func(b holdInterval) bool { return b.name == name && b.from == t })
 		}
 		judge := func(from, to time.Duration) {
 			if healed >= 0 && to > healed && to-max(from, healed) > h.lease()+time.Second+h.Bound {
 				all = append(all, found(name, max(from, healed), to))
 			}
 			var after *holdInterval
-			for i, b := range beliefs {
+			for i, b := range holdIntervals {
 				if b.name == name && b.from <= from && (after == nil || b.to > after.to || b.to == after.to && (b.crashed || !after.crashed)) {
-					after = &beliefs[i]
+					after = &holdIntervals[i]
 				}
 			}
 			if after == nil || !after.crashed {
@@ -360,7 +360,7 @@ func (h reference) keys() (all []key) {
 	if !h.Watched {
 		return nil
 	}
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	for i, e := range h.Events {
 		if e.Kind != history.Kept {
 			continue
@@ -371,7 +371,7 @@ func (h reference) keys() (all []key) {
 		}
 		if k.client == 0 {
 			k.client = -1
-			for _, b := range beliefs {
+			for _, b := range holdIntervals {
 				if b.token == e.Token {
 					k.client = b.client
 				}
@@ -401,21 +401,21 @@ func (h reference) keysEnd(from, to time.Duration) time.Duration {
 // skips returns the calls that named a wrong holder, and the groups of concurrent calls in which no
 // call was granted.
 func (h reference) skips() (all, groups []string) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	calls := h.calls()
 	for i, c := range calls {
-		if c.failed && (c.class == history.IsHeld || c.holder != "") && !h.holderIsRight(i, calls, beliefs) {
+		if c.failed && (c.class == history.IsHeld || c.holder != "") && !h.holderIsRight(i, calls, holdIntervals) {
 			all = append(all, found(c.name, c.begin, c.end))
 		}
 	}
-	return all, h.together(calls, beliefs)
+	return all, h.together(calls, holdIntervals)
 }
 
-func (h reference) holderIsRight(i int, calls []acquisition, beliefs []holdInterval) bool {
+func (h reference) holderIsRight(i int, calls []acquisition, holdIntervals []holdInterval) bool {
 	c := calls[i]
 	if c.holder == "" && c.interrupted {
 		for holder := 1; holder <= h.Clients; holder++ {
-			if h.mayHaveHeld(holder, i, calls, beliefs) {
+			if h.mayHaveHeld(holder, i, calls, holdIntervals) {
 				return true
 			}
 		}
@@ -425,10 +425,10 @@ func (h reference) holderIsRight(i int, calls []acquisition, beliefs []holdInter
 	if _, err := fmt.Sscanf(c.holder, "client-%d", &holder); err != nil || holder > h.Clients {
 		return false
 	}
-	return h.mayHaveHeld(holder, i, calls, beliefs)
+	return h.mayHaveHeld(holder, i, calls, holdIntervals)
 }
 
-func (h reference) mayHaveHeld(holder, i int, calls []acquisition, beliefs []holdInterval) bool {
+func (h reference) mayHaveHeld(holder, i int, calls []acquisition, holdIntervals []holdInterval) bool {
 	c := calls[i]
 	if c.interrupted && !c.try && c.class == history.IsHeld && c.holder != "" && holder != c.client {
 		for _, ahead := range calls {
@@ -470,7 +470,7 @@ func (h reference) mayHaveHeld(holder, i int, calls []acquisition, beliefs []hol
 			return true
 		}
 	}
-	for _, b := range beliefs {
+	for _, b := range holdIntervals {
 		if b.client != holder || b.name != c.name {
 			continue
 		}
@@ -495,7 +495,7 @@ func (h reference) mayHaveHeld(holder, i int, calls []acquisition, beliefs []hol
 	return false
 }
 
-func (h reference) together(calls []acquisition, beliefs []holdInterval) (all []string) {
+func (h reference) together(calls []acquisition, holdIntervals []holdInterval) (all []string) {
 	if !h.Reliable {
 		return nil
 	}
@@ -517,7 +517,7 @@ func (h reference) together(calls []acquisition, beliefs []holdInterval) (all []
 			for _, c := range group {
 				to = max(to, c.end)
 			}
-			if len(group) > 1 && h.nobodyElse(name, from, to, group, calls, beliefs) && h.allFailed(group) {
+			if len(group) > 1 && h.nobodyElse(name, from, to, group, calls, holdIntervals) && h.allFailed(group) {
 				all = append(all, found(name, from, to))
 			}
 		}
@@ -561,7 +561,7 @@ func (h reference) hadQuorumTooLate(c acquisition) bool {
 	return false
 }
 
-func (h reference) nobodyElse(name string, from, to time.Duration, group, calls []acquisition, beliefs []holdInterval) bool {
+func (h reference) nobodyElse(name string, from, to time.Duration, group, calls []acquisition, holdIntervals []holdInterval) bool {
 	if _, any := h.nodeFaultsUntil(from, to); any {
 		return false
 	}
@@ -580,7 +580,7 @@ func (h reference) nobodyElse(name string, from, to time.Duration, group, calls 
 			return false
 		}
 	}
-	for _, b := range beliefs {
+	for _, b := range holdIntervals {
 		until := max(b.to, b.released)
 		if !h.Watched {
 			until = h.keysEnd(b.asked, until)
@@ -599,7 +599,7 @@ func (h reference) nobodyElse(name string, from, to time.Duration, group, calls 
 
 // hygiene returns the findings that check.Hygiene should report.
 func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	calm := h.last(history.Calm)
 	trouble := h.last(history.Crash)
 	for _, f := range h.faults() {
@@ -615,7 +615,7 @@ func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
 		case (e.Kind == history.Kept || e.Kind == history.Found) && e.Until == 0:
 			withoutTTL = append(withoutTTL, found(e.Name, e.At, e.At))
 		case e.Kind == history.Found && calm >= 0 && e.At >= calm:
-			held := slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.token == e.Token && b.to >= e.At })
+			held := slices.ContainsFunc(holdIntervals, func(b holdInterval) bool { return b.token == e.Token && b.to >= e.At })
 			gone := max(calm, trouble) + h.lease()
 			for _, k := range h.Events[:i] {
 				if k.Kind == history.Kept && k.Node == e.Node && k.Name == e.Name && k.Token == e.Token {
@@ -635,13 +635,13 @@ func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
 }
 
 func (h reference) contended() (count int) {
-	beliefs, _ := h.beliefs()
+	holdIntervals, _ := h.holdIntervals()
 	for _, c := range h.calls() {
 		with := false
 		for _, other := range h.calls() {
 			with = with || other.client != c.client && other.name == c.name && other.begin <= c.end && other.end >= c.begin
 		}
-		for _, b := range beliefs {
+		for _, b := range holdIntervals {
 			with = with || b.client != c.client && b.name == c.name && b.from <= c.end && b.to >= c.begin
 		}
 		if with {

@@ -63,7 +63,7 @@ func (x *index) renewals() (wrong Findings) {
 func (x *index) extendable() func(lost *history.Event) bool {
 	nodeFaults, healthyNodes := x.nodeFaults(), x.healthyNodes(redial)
 	return func(lost *history.Event) bool {
-		b := x.BeliefOf(lost)
+		b := x.HoldIntervalOf(lost)
 		if b == nil || b.TTL < 3*x.Timeout || !x.Reliable {
 			return false
 		}

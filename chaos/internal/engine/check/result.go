@@ -6,14 +6,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Lies finds releases that returned nil although another client may have held the lock: the lock
+// FalseResults finds releases that returned nil although another client may have held the lock: the lock
 // had expired before the first Release call, or fewer than a quorum of nodes could still have had
 // its key. The second case needs Header.Watched and Header.Reliable. A node that had a lasting
 // fault since the lock was requested counts as having the key, because the client may not have
 // learned of the loss. These findings are violations even if an assumption is broken.
-func Lies(h *history.History) Findings { return newIndex(h).lies(newIndex(h).ends()) }
+func FalseResults(h *history.History) Findings { return newIndex(h).falseResults(newIndex(h).ends()) }
 
-func (x *index) lies(ends *ends) (wrong Findings) {
+func (x *index) falseResults(ends *ends) (wrong Findings) {
 	var keys map[string][]history.Key
 	if x.Watched && x.Reliable {
 		keys = x.keysByToken()
@@ -26,7 +26,7 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 		why, called := "", ends.firstRelease(e)
 		if end, passed := ends.hasExpired(e, called, 0); passed {
 			why = fmt.Sprintf("it had expired at %v", end)
-		} else if b := x.BeliefOf(e); keys != nil && b != nil {
+		} else if b := x.HoldIntervalOf(e); keys != nil && b != nil {
 			_, expired := ends.hasExpired(e, e.At, 0)
 			masked := expired && x.LossWindow > 0 && x.Class != history.OutOfModel
 			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}, masked); had < x.Quorum {
@@ -44,7 +44,7 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 // fault which may have hidden the loss of the key from the client. Instantaneous faults count only
 // if masked is set. The caller sets masked if the lock expired during the release, which makes a
 // lost key look like an expired key, and the loss guard rules out another holder.
-func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span, masked bool) int {
+func (x *index) mayHave(keys []history.Key, b *history.HoldInterval, released history.Span, masked bool) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}
 	for _, k := range keys {
@@ -75,7 +75,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 		if e.Kind != history.Released || e.Class != history.IsLost || e.Called == 0 || !ends.expiresAfter(e, called) {
 			continue
 		}
-		b := x.BeliefOf(e)
+		b := x.HoldIntervalOf(e)
 		if b == nil {
 			continue
 		}

@@ -48,7 +48,7 @@ func TestAReleaseMayNotHideALoss(t *testing.T) {
 			releases(100, 1, "a").released(105, history.OK, 100)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, check.Lies(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, check.FalseResults(&test.s.History).Count, "%v", test.s)
 		})
 	}
 }

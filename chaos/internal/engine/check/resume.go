@@ -79,8 +79,8 @@ func (x *index) hasVotingQuorum(at time.Duration) bool {
 
 // nextGrant returns the time of the first grant after the given time, or noExpiry.
 func (x *index) nextGrant(after time.Duration) time.Duration {
-	for i := range x.Beliefs {
-		if b := &x.Beliefs[i]; b.Grant && b.From > after {
+	for i := range x.HoldIntervals {
+		if b := &x.HoldIntervals[i]; b.Grant && b.From > after {
 			return b.From
 		}
 	}
@@ -90,7 +90,7 @@ func (x *index) nextGrant(after time.Duration) time.Duration {
 // isHeldAt reports whether any lock that was granted no later than grantedBy is still held at the
 // given time.
 func (x *index) isHeldAt(at, grantedBy time.Duration) bool {
-	return slices.ContainsFunc(x.Beliefs, func(b history.Belief) bool { return b.From <= grantedBy && b.To > at })
+	return slices.ContainsFunc(x.HoldIntervals, func(b history.HoldInterval) bool { return b.From <= grantedBy && b.To > at })
 }
 
 // demand returns the spans during which any lock was requested.

@@ -15,7 +15,7 @@ type Skips struct {
 
 // Skip finds clients that were wrongly refused a lock. A call that fails with class "held", or
 // because it could not confirm a holder, names an owner. That owner must have held the lock at some
-// time during the call, or might have: it believed that it held the lock, its acquisition or
+// time during the call, or might have: it heldUntil that it held the lock, its acquisition or
 // release was in progress, or nodes may have kept its key. The lifetime of a key is known
 //   - from the key events, if Header.Watched is set: a key lasts until it is deleted, is replaced
 //     or expires;

@@ -20,7 +20,7 @@ func (r *Report) discountStall(stall time.Duration) {
 	if r.Verdict.OK() && stall < maxStall {
 		return
 	}
-	r.Verdict, r.Why = ProvedNothing, fmt.Sprintf("the machine stalled for %v (%s)", stall.Round(time.Millisecond), r.Why)
+	r.Verdict, r.Why = InconclusiveRun, fmt.Sprintf("the machine stalled for %v (%s)", stall.Round(time.Millisecond), r.Why)
 	r.Missing = append(r.Missing, r.Why)
 }
 

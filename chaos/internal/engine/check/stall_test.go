@@ -10,7 +10,7 @@ import (
 )
 
 func TestAStallNeverPassesARunOrHidesASafetyViolation(t *testing.T) {
-	const pass, fail, unproven = check.AsPromised, check.Violation, check.ProvedNothing
+	const pass, fail, unproven = check.AsPromised, check.Violation, check.InconclusiveRun
 	stalls := []int{49, 50, 500} // milliseconds
 	held := func() *story { return newStory().asks(0, 1).holds(10, 1, "a", 500) }
 	for _, test := range []struct {

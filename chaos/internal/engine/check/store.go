@@ -46,7 +46,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 	for i, at := range n.Writes {
 		e := &x.Events[at]
 		d.Writes++
-		b := x.BeliefOf(e)
+		b := x.HoldIntervalOf(e)
 		if b == nil || b.Name != n.Name {
 			d.Violations.add(writeFinding(e, nil, "wrote to %q with a token that it was never granted"))
 		}

@@ -38,7 +38,7 @@ func (x *index) tickets() (wrong Findings) {
 				released[e.Ticket] = e.At
 			}
 		case history.Resumed:
-			switch b, at, again := x.BeliefOf(e), released[e.Ticket], storedAgain()[e.Ticket]; {
+			switch b, at, again := x.HoldIntervalOf(e), released[e.Ticket], storedAgain()[e.Ticket]; {
 			case again > 0 && again < e.At:
 			case resumed[e.Ticket]:
 				text = "was resumed a second time, by " + history.Owner(e.Client)

@@ -76,8 +76,8 @@ type cleanupRules struct {
 
 func (x *index) cleanupRules() *cleanupRules {
 	lockEnds := map[string]lockEnd{}
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		end := lockEnds[b.Token]
 		lockEnds[b.Token] = lockEnd{over: max(end.over, b.To, b.Released), held: end.held || b.Released == 0}
 	}

@@ -34,7 +34,7 @@ func (x *index) upkeep() (wrong Findings) {
 			continue // a limited keep-alive may let the lock expire
 		}
 		ttl := x.MaxTTL
-		if b := x.BeliefOf(u.Event); b != nil && b.TTL > 0 {
+		if b := x.HoldIntervalOf(u.Event); b != nil && b.TTL > 0 {
 			ttl = max(b.TTL, u.ttl)
 		}
 		limit := x.withDrift(ttl/3) + time.Millisecond

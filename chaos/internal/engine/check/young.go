@@ -19,8 +19,8 @@ func (x *index) youngVotes() (wrong Findings) {
 		return Findings{}
 	}
 	votersOf := x.voters()
-	for i := range x.Beliefs {
-		b := &x.Beliefs[i]
+	for i := range x.HoldIntervals {
+		b := &x.HoldIntervals[i]
 		voters := votersOf(b)
 		if b.Grant && len(voters) < x.Quorum {
 			wrong.add(Finding{
@@ -35,7 +35,7 @@ func (x *index) youngVotes() (wrong Findings) {
 
 // voters returns a function that lists the nodes that stored a lock's key before its grant, at a
 // time when the restart guard allowed them to vote.
-func (x *index) voters() func(*history.Belief) map[int]bool {
+func (x *index) voters() func(*history.HoldInterval) map[int]bool {
 	votes := map[string][]*history.Event{} // by token
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -44,7 +44,7 @@ func (x *index) voters() func(*history.Belief) map[int]bool {
 			votes[e.Token] = append(votes[e.Token], e)
 		}
 	}
-	return func(b *history.Belief) map[int]bool {
+	return func(b *history.HoldInterval) map[int]bool {
 		voters := map[int]bool{}
 		for _, e := range votes[b.Token] {
 			if e.At <= b.From {

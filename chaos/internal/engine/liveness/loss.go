@@ -17,9 +17,9 @@ type Loss struct {
 // Losses returns the locks that their holders lost before the faults were over, in time order. A
 // holder that a fault crashes or closes has not lost its lock.
 func Losses(v *history.Intervals) (losses []Loss) {
-	grants := map[history.Holding]*history.Belief{}
-	for i := range v.Beliefs {
-		if b := &v.Beliefs[i]; b.Grant {
+	grants := map[history.Holding]*history.HoldInterval{}
+	for i := range v.HoldIntervals {
+		if b := &v.HoldIntervals[i]; b.Grant {
 			grants[b.Holding] = b
 		}
 	}
@@ -32,7 +32,7 @@ func Losses(v *history.Intervals) (losses []Loss) {
 		granted := grants[holding].From
 		// A command's hold ends at its last answered ping, which can precede the fault that kills it.
 		// Look for that fault until the release has returned.
-		released := cmp.Or(v.BeliefOf(e).Released, v.End)
+		released := cmp.Or(v.HoldIntervalOf(e).Released, v.End)
 		if !isStopped(v, e.Client, history.Span{From: granted, To: released}) {
 			losses = append(losses, Loss{Span: history.Span{From: granted, To: e.At}, Holding: holding})
 		}
@@ -42,7 +42,7 @@ func Losses(v *history.Intervals) (losses []Loss) {
 
 // Exposed returns the number of holds that overlapped a fault that their holders could survive.
 func Exposed(v *history.Intervals) (count int) {
-	for _, b := range v.Beliefs {
+	for _, b := range v.HoldIntervals {
 		threatens := func(e history.Episode) bool { return !stopsClient(e) && e.Meets(b.Span) }
 		if b.Grant && slices.ContainsFunc(v.Faults, threatens) {
 			count++

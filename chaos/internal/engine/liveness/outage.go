@@ -135,7 +135,7 @@ func withoutEdges(s history.Span) history.Span {
 }
 
 func isGrantedWithin(v *history.Intervals, s history.Span) bool {
-	first := sort.Search(len(v.Beliefs), func(i int) bool { return v.Beliefs[i].From >= s.From })
-	end := sort.Search(len(v.Beliefs), func(i int) bool { return v.Beliefs[i].From > s.To })
-	return slices.ContainsFunc(v.Beliefs[first:end], func(b history.Belief) bool { return b.Grant })
+	first := sort.Search(len(v.HoldIntervals), func(i int) bool { return v.HoldIntervals[i].From >= s.From })
+	end := sort.Search(len(v.HoldIntervals), func(i int) bool { return v.HoldIntervals[i].From > s.To })
+	return slices.ContainsFunc(v.HoldIntervals[first:end], func(b history.HoldInterval) bool { return b.Grant })
 }

@@ -11,9 +11,9 @@ import (
 // A Stretch is a span during which a lock is requested and has no holder.
 type Stretch struct {
 	history.Span
-	After            *history.Belief // the last hold interval that ended before the stretch, or nil
-	FirstAfterHold   bool            // this is the first stretch after that hold interval
-	FirstAfterFaults bool            // this is the first stretch after the faults ended
+	After            *history.HoldInterval // the last hold interval that ended before the stretch, or nil
+	FirstAfterHold   bool                  // this is the first stretch after that hold interval
+	FirstAfterFaults bool                  // this is the first stretch after the faults ended
 }
 
 // Stretches returns the stretches of a lock in time order. Clients may poll, so the lock counts as
@@ -24,10 +24,10 @@ func Stretches(v *history.Intervals, n *history.Lock, gap time.Duration) []Stret
 		calls[i] = v.Calls[c].Span
 	}
 	var all []Stretch
-	var after *history.Belief // the last hold so far to end; on a tie, one ended by a crash
-	next := 0                 // index into n.Beliefs
+	var after *history.HoldInterval // the last hold so far to end; on a tie, one ended by a crash
+	next := 0                       // index into n.HoldIntervals
 	take := func() {
-		b := &v.Beliefs[n.Beliefs[next]]
+		b := &v.HoldIntervals[n.HoldIntervals[next]]
 		if after == nil || b.To > after.To || b.To == after.To && (b.Ended == history.Crash || after.Ended != history.Crash) {
 			after = b
 		}
@@ -36,7 +36,7 @@ func Stretches(v *history.Intervals, n *history.Lock, gap time.Duration) []Stret
 	for _, asked := range history.Union(calls, gap) {
 		from := asked.From
 		for from <= asked.To {
-			for next < len(n.Beliefs) && v.Beliefs[n.Beliefs[next]].From <= from {
+			for next < len(n.HoldIntervals) && v.HoldIntervals[n.HoldIntervals[next]].From <= from {
 				take()
 			}
 			if after != nil && after.To > from {
@@ -44,8 +44,8 @@ func Stretches(v *history.Intervals, n *history.Lock, gap time.Duration) []Stret
 				continue
 			}
 			to := asked.To
-			if next < len(n.Beliefs) {
-				to = min(to, v.Beliefs[n.Beliefs[next]].From)
+			if next < len(n.HoldIntervals) {
+				to = min(to, v.HoldIntervals[n.HoldIntervals[next]].From)
 			}
 			if to > from {
 				s := Stretch{Span: history.Span{From: from, To: to}, After: after}

@@ -178,8 +178,8 @@ type grant struct{ at, took time.Duration }
 
 // granted returns all grants, by time.
 func granted(v *history.Intervals) (all []grant) {
-	for i := range v.Beliefs {
-		if b := &v.Beliefs[i]; b.Grant {
+	for i := range v.HoldIntervals {
+		if b := &v.HoldIntervals[i]; b.Grant {
 			all = append(all, grant{b.From, b.From - b.Asked})
 		}
 	}

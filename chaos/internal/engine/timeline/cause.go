@@ -39,8 +39,8 @@ func (t *tracks) cause(m *report.Mark) (last *episode, place string) {
 // horizon returns the time one TTL before the first of m's clients began to acquire its lock.
 func (t *tracks) horizon(m *report.Mark) time.Duration {
 	first := m.From - t.v.MaxTTL // fallback if none of the clients holds the lock during m
-	for i := range t.v.Beliefs {
-		b := &t.v.Beliefs[i]
+	for i := range t.v.HoldIntervals {
+		b := &t.v.HoldIntervals[i]
 		call := t.v.CallOf(&history.Event{Call: b.Call, Client: b.Client})
 		if call != nil && b.Name == m.Name && slices.Contains(m.Clients, b.Client) && b.Meets(m.Span()) {
 			first = min(first, call.From-call.TTL)

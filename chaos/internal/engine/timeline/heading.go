@@ -61,8 +61,8 @@ func (p *painter) summaryWithoutOverlap() string {
 			faults += len(l.episodes)
 		}
 	}
-	for i := range p.v.Beliefs {
-		if p.v.Beliefs[i].Grant {
+	for i := range p.v.HoldIntervals {
+		if p.v.HoldIntervals[i].Grant {
 			grants++
 		}
 	}

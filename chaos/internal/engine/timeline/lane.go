@@ -34,8 +34,8 @@ func (p *painter) caption(y float64, text string) {
 func (p *painter) clientLane(c *track, striped bool) {
 	flags := p.flagsOf(c, true)
 	rows := p.place(flags)
-	beliefs := p.within(c.beliefs)
-	levels, height := levels(beliefs)
+	holdIntervals := p.within(c.holdIntervals)
+	levels, height := levels(holdIntervals)
 	clock, low, high := p.shifts(c.clock)
 
 	top := p.y + lanePad
@@ -55,10 +55,10 @@ func (p *painter) clientLane(c *track, striped bool) {
 	p.lanes.text("name", margin+17, bars+13, history.Owner(c.number), textSize, true, ink)
 
 	p.waits(c, bars)
-	for i := range beliefs {
-		p.belief(&beliefs[i], bars+float64(levels[i])*barHeight)
+	for i := range holdIntervals {
+		p.holdInterval(&holdIntervals[i], bars+float64(levels[i])*barHeight)
 	}
-	p.works(c, beliefs, levels, bars)
+	p.works(c, holdIntervals, levels, bars)
 	for _, b := range p.within(c.stalls) {
 		left, right := p.clip(b.Span)
 		p.used["stall"] = true
@@ -128,8 +128,8 @@ func (c *canvas) refusal(class string, x, y float64) {
 	c.line(class, waiting, 1, point{x, y + 5}, point{x, y + 13})
 }
 
-// belief draws one period in which a client held the lock.
-func (p *painter) belief(b *bar, y float64) {
+// holdInterval draws one period in which a client held the lock.
+func (p *painter) holdInterval(b *bar, y float64) {
 	left, right := p.clip(b.Span)
 	p.used["belief"] = true
 	colour := p.colourOf(b.owner)
@@ -138,11 +138,11 @@ func (p *painter) belief(b *bar, y float64) {
 
 // works draws a client's critical sections inside the bars of its holds. A section that
 // outlasts its lock extends beyond the bar.
-func (p *painter) works(c *track, beliefs []bar, levels []int, y float64) {
+func (p *painter) works(c *track, holdIntervals []bar, levels []int, y float64) {
 	for _, b := range p.within(c.works) {
 		level := 0
-		for i := range beliefs {
-			if beliefs[i].token == b.token {
+		for i := range holdIntervals {
+			if holdIntervals[i].token == b.token {
 				level = levels[i]
 			}
 		}

@@ -126,7 +126,7 @@ func TestAnOverlapIsRedAndNamesBothOwners(t *testing.T) {
 			assert.Contains(t, all[i].Attr["fill"]+all[i].Attr["stroke"], "#d1001f")
 		}
 	}
-	assert.Equal(t, 2, frames, "one around each belief")
+	assert.Equal(t, 2, frames, "one around each hold interval")
 	assert.Equal(t, 6, reds, "the band, its two edges, its label, and the frames")
 	assert.Contains(t, texts(all, "seen")[0], `Lock "settle:2026-06-30" was held concurrently by client-1 and client-2`)
 	assert.Contains(t, texts(all, "seen")[0], "clock-jump on node 3 at 0.9 s")

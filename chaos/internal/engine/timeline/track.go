@@ -45,10 +45,10 @@ type track struct {
 
 	// For a client: its acquire calls, holds and critical sections of the shown lock, and its
 	// pauses.
-	waits, beliefs, works, stalls []bar
-	elsewhere                     []bar // holds of other locks
-	extended, notExtended         []bar // successful and failed extensions
-	crashes                       []time.Duration
+	waits, holdIntervals, works, stalls []bar
+	elsewhere                           []bar // holds of other locks
+	extended, notExtended               []bar // successful and failed extensions
+	crashes                             []time.Duration
 
 	// For a node: the keys of the shown lock that it stored.
 	keys []bar
@@ -76,7 +76,7 @@ func newTracks(v *history.Intervals, name string) *tracks {
 		t.node(i + 1)
 	}
 	t.waits(v)
-	t.beliefs(v)
+	t.holdIntervals(v)
 	t.keys(v)
 	t.faults(v)
 	t.works(v)
@@ -136,10 +136,10 @@ func (t *tracks) waits(v *history.Intervals) {
 	}
 }
 
-// beliefs collects the periods in which each client considered itself the holder.
-func (t *tracks) beliefs(v *history.Intervals) {
-	for i := range v.Beliefs {
-		b := &v.Beliefs[i]
+// holdIntervals collects the periods in which each client considered itself the holder.
+func (t *tracks) holdIntervals(v *history.Intervals) {
+	for i := range v.HoldIntervals {
+		b := &v.HoldIntervals[i]
 		one := bar{Span: b.Span, token: b.Token, owner: b.Client}
 		switch {
 		case b.Ended == history.Release:
@@ -159,7 +159,7 @@ func (t *tracks) beliefs(v *history.Intervals) {
 			humanize.Quoted(b.Name), humanize.Instant(one.From), humanize.Instant(one.To), humanize.Length(one.Length()), one.ended, humanize.Short(b.Token))
 		c := t.client(b.Client)
 		if b.Name == t.name {
-			c.beliefs = append(c.beliefs, one)
+			c.holdIntervals = append(c.holdIntervals, one)
 		} else {
 			c.elsewhere = append(c.elsewhere, one)
 		}

@@ -80,7 +80,7 @@ func (t *tracks) contextOf(m *report.Mark) history.Span {
 		if c == nil {
 			continue
 		}
-		for _, bars := range [][]bar{c.beliefs, c.works} {
+		for _, bars := range [][]bar{c.holdIntervals, c.works} {
 			for i := range bars {
 				if bars[i].Meets(at) {
 					s = history.Span{From: min(s.From, bars[i].From), To: max(s.To, bars[i].To)}
@@ -131,7 +131,7 @@ func (t *tracks) crowded(w history.Span, limit int) bool {
 // in returns the number of bars and faults of l that overlap w.
 func (l *track) in(w history.Span) int {
 	n := 0
-	for _, bars := range [][]bar{l.waits, l.beliefs, l.stalls, l.keys} {
+	for _, bars := range [][]bar{l.waits, l.holdIntervals, l.stalls, l.keys} {
 		for i := range bars {
 			if bars[i].Meets(w) {
 				n++

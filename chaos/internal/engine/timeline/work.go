@@ -19,7 +19,7 @@ func (t *tracks) works(v *history.Intervals) {
 			return
 		}
 		delete(read, h)
-		if b := v.BeliefOf(r); !wrote && b != nil && r.At <= b.To {
+		if b := v.HoldIntervalOf(r); !wrote && b != nil && r.At <= b.To {
 			at = min(at, b.To) // there is no evidence that the work outlasted the lock
 		}
 		c := t.client(h.Client)

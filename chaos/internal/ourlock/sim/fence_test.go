@@ -34,7 +34,7 @@ func TestTheStoreRejectsLowFencingTokensUntilRaiseFence(t *testing.T) {
 			if e.Kind == history.Fault {
 				break
 			}
-			if b := v.BeliefOf(&e); e.Kind == history.Read && b != nil && b.Asked > raised.At {
+			if b := v.HoldIntervalOf(&e); e.Kind == history.Read && b != nil && b.Asked > raised.At {
 				require.Zero(t, e.Have, "%+v", e)
 				healed++
 			}

@@ -57,7 +57,7 @@ func TestLocksAreGrantedOnALossyNetwork(t *testing.T) {
 			attack := p.Length
 			p.Length += 30 * time.Second // extra time in which only the network's random faults are active
 			grants := 0
-			for _, b := range run(t, &p, 1).Intervals().Beliefs {
+			for _, b := range run(t, &p, 1).Intervals().HoldIntervals {
 				if b.From > attack && b.From < p.Length {
 					grants++
 				}

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// A Belief is a hold interval: a span during which a client considers itself the holder of a lock.
+// A HoldInterval is a span during which a client considers itself the holder of a lock.
 // It starts at a token's first Holds event and ends at the earliest of Release, Lost, the client's
 // Crash and the expiry in the latest Holds event. The expiry may move in either direction during
 // the interval.
-type Belief struct {
+type HoldInterval struct {
 	Span
 	Holding
 	Name  string
@@ -59,21 +59,21 @@ func (v *Intervals) holds(e *Event) {
 	b := v.latest(holdingOf(e))
 	switch {
 	case b == nil:
-		v.beginBelief(e, nil)
+		v.beginHoldInterval(e, nil)
 	case e.Call != 0 && b.Call != 0 && e.Call != b.Call || e.Name != b.Name:
 		v.revive(e, b, "was granted twice, but each attempt must use a new token")
-		v.beginBelief(e, nil)
+		v.beginHoldInterval(e, nil)
 	case b.Closed:
 		if e.At <= b.ClosedAt {
 			return // another goroutine recorded the end at the same instant
 		}
 		v.revive(e, b, fmt.Sprintf("was held again after %q", b.Ended))
-		v.beginBelief(e, b)
+		v.beginHoldInterval(e, b)
 	case e.At > b.To:
 		if e.At-b.To > v.grace() {
 			v.revive(e, b, RevivedAfterExpiry)
 		}
-		v.beginBelief(e, b)
+		v.beginHoldInterval(e, b)
 	default:
 		if back := b.Until - e.Until; back > time.Microsecond { // ignore rounding errors
 			b.MovedBack = max(b.MovedBack, back)
@@ -83,21 +83,22 @@ func (v *Intervals) holds(e *Event) {
 	}
 }
 
-func (v *Intervals) latest(h Holding) *Belief {
+func (v *Intervals) latest(h Holding) *HoldInterval {
 	of := v.byHolding[h]
 	if len(of) == 0 {
 		return nil
 	}
-	return &v.Beliefs[of[len(of)-1]]
+	return &v.HoldIntervals[of[len(of)-1]]
 }
 
-func (v *Intervals) revive(e *Event, b *Belief, text string) {
+func (v *Intervals) revive(e *Event, b *HoldInterval, text string) {
 	v.Revivals = append(v.Revivals, Revival{Span{b.To, e.At}, holdingOf(e), e.Name, text})
 }
 
-// beginBelief starts a hold interval. former is the interval that it revives, or nil for a grant.
-func (v *Intervals) beginBelief(e *Event, former *Belief) {
-	b := Belief{
+// beginHoldInterval starts a hold interval. former is the interval that it revives, or nil for a
+// grant.
+func (v *Intervals) beginHoldInterval(e *Event, former *HoldInterval) {
+	b := HoldInterval{
 		Span: Span{e.At, max(e.At, e.Until)}, Holding: holdingOf(e), Name: e.Name, Call: e.Call,
 		Grant: former == nil, Asked: e.At, Until: e.Until, Fence: e.Fence, Wall: e.Wall,
 	}
@@ -110,16 +111,16 @@ func (v *Intervals) beginBelief(e *Event, former *Belief) {
 			b.Asked = c.From
 		}
 	}
-	i := len(v.Beliefs)
+	i := len(v.HoldIntervals)
 	v.byHolding[b.Holding] = append(v.byHolding[b.Holding], i)
-	v.beliefsByClient[e.Client] = append(v.beliefsByClient[e.Client], i)
+	v.holdsByClient[e.Client] = append(v.holdsByClient[e.Client], i)
 	l := v.lock(e.Name)
-	l.Beliefs = append(l.Beliefs, i)
-	v.Beliefs = append(v.Beliefs, b)
+	l.HoldIntervals = append(l.HoldIntervals, i)
+	v.HoldIntervals = append(v.HoldIntervals, b)
 }
 
 // close ends the hold interval because of an event, unless the lock had already expired.
-func (b *Belief) close(at time.Duration, by Kind) {
+func (b *HoldInterval) close(at time.Duration, by Kind) {
 	if b.Closed {
 		return
 	}
@@ -129,15 +130,15 @@ func (b *Belief) close(at time.Duration, by Kind) {
 	}
 }
 
-// BeliefOf returns the latest hold interval of e's client and token that began at or before e, or
-// nil if there is none. The interval may have ended before e.
-func (v *Intervals) BeliefOf(e *Event) *Belief {
+// HoldIntervalOf returns the latest hold interval of e's client and token that began at or before
+// e, or nil if there is none. The interval may have ended before e.
+func (v *Intervals) HoldIntervalOf(e *Event) *HoldInterval {
 	of := v.byHolding[holdingOf(e)]
-	i := sort.Search(len(of), func(i int) bool { return v.Beliefs[of[i]].From > e.At })
+	i := sort.Search(len(of), func(i int) bool { return v.HoldIntervals[of[i]].From > e.At })
 	if i == 0 {
 		return nil
 	}
-	return &v.Beliefs[of[i-1]]
+	return &v.HoldIntervals[of[i-1]]
 }
 
 // Late returns how long after its lock's expiry a Write event happened; zero or less means in time.
@@ -148,7 +149,7 @@ func (v *Intervals) Late(write *Event) time.Duration {
 	if write.Until != 0 {
 		end = write.Until
 	}
-	if b := v.BeliefOf(write); b != nil {
+	if b := v.HoldIntervalOf(write); b != nil {
 		end = min(end, b.To)
 	}
 	return write.At - end
