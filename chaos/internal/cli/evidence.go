@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/engine/report"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/plancheck"
 )
 
 // evidence returns one sentence with the settings and the result of phase 1a, for a run that has passed.
 // The sentence must make sense to a reader who has not seen the run.
-func evidence(h *history.Header, s *check.Stats) string {
+func evidence(h *history.Header, s *plancheck.Stats) string {
 	setup := fmt.Sprintf("on %s (%s), with a TTL of %s and a node timeout of %s",
 		humanize.Plural(h.Nodes, "node"), report.Servers(h), report.TTLs(h), humanize.Length(h.Timeout))
 	exclusion := fmt.Sprintf("none of %s overlapped despite %s", humanize.Plural(s.Grants, "grant"), survivedFaults(h, s))
@@ -27,7 +27,7 @@ const maxNamedFaults = 3
 
 // survivedFaults returns a text such as "19 faults (kill) and clocks that ran 1% fast". It counts only
 // verified faults.
-func survivedFaults(h *history.Header, s *check.Stats) string {
+func survivedFaults(h *history.Header, s *plancheck.Stats) string {
 	counts := maps.Clone(s.Faults)
 	delete(counts, plan.ClockRate)
 	total := 0

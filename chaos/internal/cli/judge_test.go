@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/plancheck"
 )
 
 // Grants stop while one node is down. That is a violation only if the plan has KeepsPace set.
@@ -50,7 +51,7 @@ func TestAMinorityFaultThatStopsGrantsIsAViolation(t *testing.T) {
 	require.Equal(t, check.Violation, judged.Verdict)
 	require.Contains(t, judged.Why, "20 otherwise (98% lower, limit 20%)")
 	require.Equal(t, judged.Why, pace(rates))
-	require.Empty(t, pace(check.Rates{}))
+	require.Empty(t, pace(plancheck.Rates{}))
 
 	h.Timeout, h.Noise = 50*time.Millisecond, 50*time.Millisecond
 	judged, _ = judge(h, &plan.Plan{KeepsPace: true})

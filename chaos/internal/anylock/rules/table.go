@@ -136,7 +136,7 @@ func (t test) decidingCheck(run Run) check.Outcome {
 
 	// The expiry check also fails if holds overlap, which is no sign of a lock that lasts too long.
 	isDoubtful := expiry.Status == check.Failed || expiry.Status == check.Inconclusive
-	if expiry.Status == check.Skipped || isDoubtful && check.Overlaps(run.History).Count == 0 {
+	if expiry.Status == check.Skipped || isDoubtful && check.NewIndex(run.History).Overlaps().Count == 0 {
 		return expiry
 	}
 	return own
@@ -164,7 +164,7 @@ func (r *Run) outcome(name string) check.Outcome {
 // belong to the expiry check, which is the same in every scenario.
 func (r *Run) overlapsDuringFaults() bool {
 	end := r.History.Intervals().Healed
-	return slices.ContainsFunc(check.Overlaps(r.History).List, func(f check.Finding) bool { return f.From < end })
+	return slices.ContainsFunc(check.NewIndex(r.History).Overlaps().List, func(f check.Finding) bool { return f.From < end })
 }
 
 // hasExtension reports whether a lock was extended. A command extends its lock without a recorded call, so

@@ -117,7 +117,7 @@ func TestAJobThatContinuesAfterAPauseOverlapsTheNextJob(t *testing.T) {
 	other.acquire(false, time.Hour).use(0, false)
 	resume()
 	r.workers.Wait()
-	assert.Equal(t, 1, check.Overlaps(&history.History{Events: r.Log.Events()}).Count)
+	assert.Equal(t, 1, check.NewIndex(&history.History{Events: r.Log.Events()}).Overlaps().Count)
 }
 
 func TestAKilledJobDoesNotOverlapTheNextJob(t *testing.T) {
@@ -129,7 +129,7 @@ func TestAKilledJobDoesNotOverlapTheNextJob(t *testing.T) {
 	first.use(time.Hour, false) // the harness notices the crash only now
 	h := &history.History{Events: r.Log.Events()}
 	assert.Len(t, h.Intervals().HoldIntervals, 2)
-	assert.Zero(t, check.Overlaps(h).Count)
+	assert.Zero(t, check.NewIndex(h).Overlaps().Count)
 }
 
 func TestAStoppedCommandThatKeepsItsLockIsInconclusive(t *testing.T) {

@@ -16,11 +16,7 @@ import (
 // The injections of one fault with one size count together, so one of them is enough. If the run has
 // compared each validity with the lifetime of the keys, set isValidityChecked. That comparison
 // detects a fast clock without a long hold.
-func Harmless(h *history.History, isValidityChecked bool) []string {
-	return newIndex(h).harmless(isValidityChecked)
-}
-
-func (x *index) harmless(isValidityChecked bool) (reasons []string) {
+func (x *Index) Harmless(isValidityChecked bool) (reasons []string) {
 	if len(x.HoldIntervals) == 0 { // such a run has too few grants anyway
 		return nil
 	}
@@ -50,7 +46,7 @@ func (x *index) harmless(isValidityChecked bool) (reasons []string) {
 }
 
 // whyHarmless returns "" if any of the episodes could have broken the lock. They have the same fault and size.
-func (x *index) whyHarmless(episodes []*history.Episode, isValidityChecked bool) string {
+func (x *Index) whyHarmless(episodes []*history.Episode, isValidityChecked bool) string {
 	first := episodes[0]
 	episodes = slices.DeleteFunc(episodes, func(e *history.Episode) bool { return e.To < x.HoldIntervals[0].From })
 	switch {
@@ -80,7 +76,7 @@ func (x *index) whyHarmless(episodes []*history.Episode, isValidityChecked bool)
 }
 
 // needsNoHold reports whether an episode can break a lock that nobody holds.
-func (x *index) needsNoHold(e *history.Episode) bool {
+func (x *Index) needsNoHold(e *history.Episode) bool {
 	switch fault, _ := plan.Find(e.Fault); {
 	case fault.On == plan.Messages, e.Fault == plan.NoScript, e.Fault == plan.LoseFences:
 		return true // these act on the next call
@@ -88,13 +84,13 @@ func (x *index) needsNoHold(e *history.Episode) bool {
 		// A call leaves its keys and its place in a queue. A client that starts during another fault may
 		// misjudge its nodes.
 		isCalling := slices.ContainsFunc(x.Calls, func(c history.Call) bool { return c.Client == e.Client && c.Meets(e.Span) })
-		return isCalling || x.nodeFaults().Meet(e.Span)
+		return isCalling || x.NodeFaults().Meet(e.Span)
 	}
 	return false
 }
 
 // holdsDuring returns the holds that an episode met. A fault of a client meets only that client's holds.
-func (x *index) holdsDuring(e *history.Episode) (holds []*history.HoldInterval) {
+func (x *Index) holdsDuring(e *history.Episode) (holds []*history.HoldInterval) {
 	for i := range x.HoldIntervals {
 		hold := &x.HoldIntervals[i]
 		span := hold.Span
@@ -120,7 +116,7 @@ type holdNeed struct {
 }
 
 // neededHold returns what an episode needs of a hold with the given TTL.
-func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChecked bool) holdNeed {
+func (x *Index) neededHold(e *history.Episode, ttl time.Duration, isValidityChecked bool) holdNeed {
 	loss := plan.LossOf(e.Fault)
 	switch size := e.Size; {
 	case loss == plan.LossOfAll, loss == plan.LossOfLocks, loss == plan.LossAtRestart && e.Length() <= ttl:
@@ -139,7 +135,7 @@ func (x *index) neededHold(e *history.Episode, ttl time.Duration, isValidityChec
 }
 
 // fastestGrant returns the shortest time in which a client has acquired a lock.
-func (x *index) fastestGrant() time.Duration {
+func (x *Index) fastestGrant() time.Duration {
 	fastest := x.End
 	for i := range x.HoldIntervals {
 		if b := &x.HoldIntervals[i]; b.Grant {

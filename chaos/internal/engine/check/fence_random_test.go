@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check/story"
 )
 
 // A plainLock is a lock with a fencing token. Its times are in milliseconds.
@@ -56,9 +57,9 @@ func TestFencesAgreesWithAComparisonOfEveryPair(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		times := r.Perm(60) // all events have distinct times
 		next := func() (at int) { at, times = times[0], times[1:]; return at }
-		s, inModel := newStory().with(losesCounters), r.IntN(2) == 0
+		s, inModel := story.New().With(story.LosesCounters), r.IntN(2) == 0
 		if !inModel {
-			s.with(outOfModel)
+			s.With(story.OutOfModel)
 		}
 		var locks []plainLock
 		for i := range 2 + r.IntN(8) {
@@ -68,15 +69,15 @@ func TestFencesAgreesWithAComparisonOfEveryPair(t *testing.T) {
 			l.fence = int64(l.granted) + 1 + r.Int64N(8) // most tokens increase with the grant time
 			locks = append(locks, l)
 			token := fmt.Sprint(i)
-			s.asks(l.asked, 1).holds(l.granted, 1, token, 100).fence(l.fence).wall(l.wall).releases(l.over, 1, token)
+			s.Asks(l.asked, 1).Holds(l.granted, 1, token, 100).Fence(l.fence).Wall(l.wall).Releases(l.over, 1, token)
 		}
 		var losses []int
 		for range r.IntN(3) {
 			losses = append(losses, next())
-			s.forgets(losses[len(losses)-1], 1+r.IntN(5))
+			s.Forgets(losses[len(losses)-1], 1+r.IntN(5))
 		}
 		wrong, small := countByPairs(locks, losses, inModel)
-		n := check.Fences(&s.inOrder().History)
+		n := check.NewIndex(&s.InOrder().History).Fences()
 		require.Equal(t, wrong, n.Wrong.Count, "seed %d\n%v\n%v", seed, s, n.Wrong.List)
 		require.Equal(t, small, n.Small.Count, "seed %d\n%v\n%v", seed, s, n.Small.List)
 		switch {

@@ -6,35 +6,57 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
 // A FaultCount counts how often a fault was injected, and how often its effect was verified.
 type FaultCount struct{ Struck, Seen int }
 
-// Honesty returns the reasons why a run is inconclusive, or nil if the run has the minimum activity
-// that floors requires.
+// Activity counts what a run exercised, whichever lock it tested.
+type Activity struct {
+	Contended    int // calls during which another client held or requested the lock
+	Grants       int // locks acquired
+	GrantsHealed int // grants after the faults ended
+	DuringFaults int // grants while a fault was active
+	Faults       map[string]FaultCount
+}
+
+// Activity returns the activity of the run.
+func (x *Index) Activity() Activity {
+	a := Activity{Contended: x.Contended(), DuringFaults: x.GrantsDuringFaults(), Faults: map[string]FaultCount{}}
+	for i := range x.HoldIntervals {
+		if b := &x.HoldIntervals[i]; b.Grant {
+			a.Grants++
+			if x.Healed >= 0 && b.From >= x.Healed {
+				a.GrantsHealed++
+			}
+		}
+	}
+
+	for i := range x.injected {
+		e := &x.injected[i]
+		f := a.Faults[e.Fault]
+		f.Struck++
+		if e.Seen {
+			f.Seen++
+		}
+		a.Faults[e.Fault] = f
+	}
+	return a
+}
+
+// A Minimum is a count that a conclusive run must reach.
+type Minimum struct {
+	What      string // a plural noun, such as "grants"
+	Want, Got int
+}
+
+// Honesty returns the reasons why a run is inconclusive, or nil if it has the minimum activity. It
+// compares a, the run's [Index.Activity], with floors. The floors that an Activity has no count for
+// concern our client only, and the caller passes them in more.
 //
 // A run that keeps the assumptions must also satisfy A1 as far as clocks were measured: if they
 // drifted by more than the drift factor, the absence of findings says nothing about the guarantee.
-func Honesty(h *history.History, floors history.Floors) []string {
-	x := newIndex(h)
-	var s Stats
-	x.count(&s)
-	s.Progress = x.liveness()
-	return x.honesty(floors, &s)
-}
-
-func (x *index) faultKinds() []string {
-	kinds := slices.Clone(x.Header.Faults)
-	for i := range x.injected {
-		kinds = append(kinds, x.injected[i].Fault)
-	}
-	slices.Sort(kinds)
-	return slices.Compact(kinds)
-}
-
-func (x *index) honesty(floors history.Floors, s *Stats) []string {
+func (x *Index) Honesty(floors history.Floors, a Activity, more ...Minimum) []string {
 	var missing []string
 	need := func(floor, got int, what string) {
 		if got < floor {
@@ -44,30 +66,26 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	if !x.InOrder {
 		missing = append(missing, "the events are not in chronological order")
 	}
+
 	seen := 0
-	for _, f := range s.Faults {
+	for _, f := range a.Faults {
 		seen += f.Seen
 	}
 	need(floors.Attempts, x.Attempts, "attempts")
-	need(floors.Grants, s.Grants, "grants")
-	need(floors.Contended, s.Contended, "contended acquire calls")
+	need(floors.Grants, a.Grants, "grants")
+	need(floors.Contended, a.Contended, "contended acquire calls")
 	need(floors.Faults, seen, "verified faults")
-	need(floors.DuringFaults, s.DuringFaults, "grants during faults")
-	need(floors.Healed, s.GrantsHealed, "grants after the faults ended")
+	need(floors.DuringFaults, a.DuringFaults, "grants during faults")
+	need(floors.Healed, a.GrantsHealed, "grants after the faults ended")
 	for _, fault := range x.faultKinds() {
-		need(floors.EachFault, s.Faults[fault].Seen, fmt.Sprintf("verified %s faults", fault))
+		need(floors.EachFault, a.Faults[fault].Seen, fmt.Sprintf("verified %s faults", fault))
 	}
-	need(floors.Crashes, s.Progress.Judged, "recoveries from a holder's crash")
-	need(floors.LossesWhileHeld, s.LossesWhileHeld, "data losses while a lock was held")
-	need(floors.Extensions, s.Work.Extensions, "manual extensions")
-	need(floors.Renewals, s.Work.Renewals, "keep-alive renewals")
-	need(floors.Heals, s.Work.Heals, "repaired keys")
-	need(floors.Returns, s.Work.Returns, "nodes reused after a fault")
-	for i, floor := range floors.Mix.Counts() {
-		need(floor, s.Mix.Counts()[i], history.MixLabels[i])
+	for _, m := range more {
+		need(m.Want, m.Got, m.What)
 	}
+
 	if floors.MeetsHolds {
-		missing = append(missing, x.harmless(false)...)
+		missing = append(missing, x.Harmless(false)...)
 	}
 	if x.Class != history.OutOfModel {
 		if broken := x.rates(); broken != "" {
@@ -75,6 +93,15 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 		}
 	}
 	return missing
+}
+
+func (x *Index) faultKinds() []string {
+	kinds := slices.Clone(x.Header.Faults)
+	for i := range x.injected {
+		kinds = append(kinds, x.injected[i].Fault)
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
 }
 
 // offsetError is the error of a measured clock offset on a busy machine. A longer NodeTimeout allows for more.
@@ -85,7 +112,7 @@ const offsetError = 50 * time.Millisecond
 // fastest node with the slowest client of the whole run, after allowing for measurement noise. A
 // clock that was never measured counts as accurate. Clock steps that the loss guard must tolerate
 // do not count as drift.
-func (x *index) rates() string {
+func (x *Index) rates() string {
 	type clock struct{ node, client int }
 	noise := time.Microsecond // simulated clocks are rounded
 	if !x.Exact {
@@ -101,7 +128,7 @@ func (x *index) rates() string {
 		c := clock{e.Node, e.Client}
 		b := before[c]
 		before[c] = e
-		if b == nil || x.maskedSteps[e.Node].Meet(history.Span{From: b.At, To: e.At}) {
+		if b == nil || x.HasMaskedStep(e.Node, history.Span{From: b.At, To: e.At}) {
 			continue
 		}
 		passed, strayed := float64(max(e.At-b.At, 1)), e.Offset-b.Offset
@@ -128,53 +155,4 @@ func known(what string, number int) string {
 		return what + "s not measured"
 	}
 	return fmt.Sprintf("%s %d", what, number)
-}
-
-// count fills in the activity counts of s.
-func (x *index) count(s *Stats) {
-	s.Events, s.Names, s.Attempts = len(x.Events), len(x.Locks), len(x.Calls)
-	s.Failed, s.Faults = map[string]int{}, map[string]FaultCount{}
-	for i := range x.HoldIntervals {
-		if b := &x.HoldIntervals[i]; b.Grant {
-			s.Grants++
-			if x.Healed >= 0 && b.From >= x.Healed {
-				s.GrantsHealed++
-			}
-		}
-	}
-	for i := range x.Calls {
-		if c := &x.Calls[i]; c.Outcome == history.Refused {
-			s.Failed[c.Class]++
-		}
-	}
-	for i := range x.injected {
-		e := &x.injected[i]
-		f := s.Faults[e.Fault]
-		f.Struck++
-		if e.Seen {
-			f.Seen++
-		}
-		s.Faults[e.Fault] = f
-	}
-	s.Contended, s.DuringFaults = x.Contended(), x.GrantsDuringFaults()
-	for i := range x.Events {
-		s.Work.Follow(&x.Events[i])
-		s.Mix.Follow(&x.Events[i])
-	}
-	s.Work.Returns = x.reusedNodes()
-	s.LossesWhileHeld = x.lossesWhileHeld()
-}
-
-// lossesWhileHeld counts the faults that erased a node's keys or stepped its clock while a client
-// held a lock.
-func (x *index) lossesWhileHeld() (count int) {
-	for i := range x.Faults {
-		e := &x.Faults[i]
-		held := func(b history.HoldInterval) bool { return b.From <= e.From && e.From < b.To }
-		losesKeys := plan.LossOf(e.Fault) != plan.NoLoss || isClockStep(e)
-		if losesKeys && slices.ContainsFunc(x.HoldIntervals, held) {
-			count++
-		}
-	}
-	return count
 }

@@ -23,7 +23,7 @@ type counterValue struct {
 	fence int64
 }
 
-func (x *index) counterHistory() *counterHistory {
+func (x *Index) counterHistory() *counterHistory {
 	m := &counterHistory{nodes: x.Nodes, quorum: x.Quorum, shared: 2*x.Quorum - x.Nodes, values: sync.OnceValue(x.counterValues)}
 	for i := range x.Faults {
 		if e := x.Faults[i]; slices.Contains(x.Forget, e.Fault) {
@@ -36,7 +36,7 @@ func (x *index) counterHistory() *counterHistory {
 // counterValues returns the recorded counter values, by lock name. A node's counter reaches a
 // fencing token when the node issues that token, and when it extends or repairs the key of a lock
 // that has that token.
-func (x *index) counterValues() map[string][]counterValue {
+func (x *Index) counterValues() map[string][]counterValue {
 	all := map[string][]counterValue{}
 	for i := range x.Events {
 		e := &x.Events[i]

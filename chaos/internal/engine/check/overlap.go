@@ -14,24 +14,7 @@ import (
 // In simulated time the check is exact. In real time a recorded interval begins after the grant and
 // ends before the release, so the check may miss an overlap as short as scheduling noise, but it
 // has no false positives.
-func Overlaps(h *history.History) Findings { return newIndex(h).overlaps() }
-
-// Revivals finds tokens that a client held again after a release, a loss or their expiry, and
-// tokens that were granted twice.
-func Revivals(h *history.History) Findings { return newIndex(h).revivals() }
-
-func (x *index) revivals() (all Findings) {
-	for i := range x.Revivals {
-		r := &x.Revivals[i]
-		all.add(Finding{
-			Check: CheckOverlap, Name: r.Name, From: r.From, To: r.To, Clients: []int{r.Client}, Tokens: []string{r.Token},
-			Text: fmt.Sprintf("token %s of %s %s", short(r.Token), history.Owner(r.Client), displayed(r.Text)),
-		})
-	}
-	return all
-}
-
-func (x *index) overlaps() Findings {
+func (x *Index) Overlaps() Findings {
 	var all Findings
 	for _, n := range x.Locks {
 		var found Findings
@@ -49,7 +32,7 @@ func (x *index) overlaps() Findings {
 					found.Count += len(live.of) - at // count the other pairs without listing them
 					break
 				}
-				found.add(overlap(&x.HoldIntervals[other], b))
+				found.Add(overlap(&x.HoldIntervals[other], b))
 			}
 			heap.Push(live, i)
 		}
@@ -64,13 +47,13 @@ func overlap(a, b *history.HoldInterval) Finding {
 		Check: CheckOverlap, Name: a.Name, From: from, To: to,
 		Clients: []int{a.Client, b.Client}, Tokens: []string{a.Token, b.Token},
 		Text: fmt.Sprintf("%s (token %s) and %s (token %s) overlapped for %v as holders of %q",
-			history.Owner(a.Client), short(a.Token), history.Owner(b.Client), short(b.Token), to-from, a.Name),
+			history.Owner(a.Client), ShortToken(a.Token), history.Owner(b.Client), ShortToken(b.Token), to-from, a.Name),
 	}
 }
 
 // byEnd is a min-heap of hold intervals, ordered by their end.
 type byEnd struct {
-	x  *index
+	x  *Index
 	of []int
 }
 

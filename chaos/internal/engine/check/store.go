@@ -30,25 +30,23 @@ type Damage struct {
 // If the write and one of the overwritten writes both had a valid lock, two clients held the lock
 // between the read and the write, which is a violation. See [history.Intervals.Late] for which
 // writes are stale.
-func Store(h *history.History) Damage { return newIndex(h).store() }
-
-func (x *index) store() Damage {
+func (x *Index) Store() Damage {
 	var d Damage
 	for _, n := range x.Locks {
 		x.storeOf(n, &d)
 	}
-	d.Violations.sort()
+	d.Violations.Sort()
 	return d
 }
 
-func (x *index) storeOf(n *history.Lock, d *Damage) {
+func (x *Index) storeOf(n *history.Lock, d *Damage) {
 	inTime := make([]int, len(n.Writes)) // the last non-stale write up to each index, or -1
 	for i, at := range n.Writes {
 		e := &x.Events[at]
 		d.Writes++
 		b := x.HoldIntervalOf(e)
 		if b == nil || b.Name != n.Name {
-			d.Violations.add(writeFinding(e, nil, "wrote to %q with a token that it was never granted"))
+			d.Violations.Add(writeFinding(e, nil, "wrote to %q with a token that it was never granted"))
 		}
 		inTime[i] = i
 		if x.Late(e) > 0 {
@@ -61,7 +59,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		before := e.Version - 1
 		if i > 0 && x.Events[n.Writes[i-1]].Version != before {
 			// The store itself is inconsistent, so further findings would be meaningless.
-			d.Violations.add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version)))
+			d.Violations.Add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version)))
 			continue
 		}
 		if e.Based == before {
@@ -74,10 +72,10 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		first := max(i-(before-e.Based), 0) // the first write that was overwritten
 		switch {
 		case e.Based > before || before-e.Based > i:
-			d.Violations.add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which is not in the history", e.Version, e.Based)))
+			d.Violations.Add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which is not in the history", e.Version, e.Based)))
 		case inTime[i-1] >= first:
 			other := &x.Events[n.Writes[inTime[i-1]]]
-			d.Violations.add(writeFinding(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and overwrote version %d of %s, both with a valid lock",
+			d.Violations.Add(writeFinding(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and overwrote version %d of %s, both with a valid lock",
 				e.Version, e.Based, other.Version, history.Owner(other.Client))))
 		}
 	}

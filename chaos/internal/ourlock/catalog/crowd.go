@@ -36,7 +36,7 @@ func crowdMixed(seed uint64, nodes int) plan.Plan {
 	p.Traffic.Think.Max, p.Traffic.Try, p.Traffic.Polling, p.Traffic.Cancel = 20*time.Millisecond, 0.2, 0.2, 0.3
 	// A caller that does not queue may overtake a waiter, whose rollback then gives the next client a
 	// turn. The largest client would have so many such callers that, in about one of 1,500 runs, a
-	// waiter would lose more races in a row than check.Order allows for.
+	// waiter would lose more races in a row than plancheck.Order allows for.
 	p.Traffic.Callers = p.Traffic.Callers[:min(len(p.Traffic.Callers), 3)]
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/plancheck"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 )
 
@@ -20,7 +21,7 @@ func TestEarlyAttemptsWinAndLoseWithEveryCombinationOfGuards(t *testing.T) {
 		p := maker.Make(seed, 3)
 		var h *history.History
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { h = sim.Run(t, &p, seed) })
-		judged := check.Judge(h, p.Floors)
+		judged := plancheck.Judge(h, p.Floors)
 		require.Equal(t, check.AsPromised, judged.Verdict, "seed %d: %s", seed, judged.Why)
 
 		g := guards{p.RestartGuard > 0, p.LossGuard > 0}

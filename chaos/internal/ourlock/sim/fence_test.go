@@ -16,7 +16,7 @@ func TestTheStoreRejectsLowFencingTokensUntilRaiseFence(t *testing.T) {
 	p := maker.Make(1, 5)
 	var h *history.History
 	t.Run("run", func(t *testing.T) { h = sim.Run(t, &p, 1) })
-	n := check.Fences(h)
+	n := check.NewIndex(h).Fences()
 	require.Positive(t, n.Small.Count)
 	require.Positive(t, n.Refused)
 	require.Zero(t, n.Wrong.Count, "%v", n.Wrong.List)

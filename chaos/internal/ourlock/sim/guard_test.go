@@ -46,7 +46,7 @@ func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
 				p.Traffic.Try = 1
 				var h *history.History
 				t.Run(fmt.Sprintf("%s/nodes=%d/seed=%d", p.Name, nodes, seed), func(t *testing.T) { h = sim.RunWithoutReports(t, &p, seed) })
-				found := check.Overlaps(h).Count
+				found := check.NewIndex(h).Overlaps().Count
 				schedules, overlaps = schedules+min(found, 1), overlaps+found
 			}
 			t.Logf("%s, %d nodes: %d overlaps in %d of %d schedules", test.plan, nodes, overlaps, schedules, test.seeds)

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/plancheck"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 )
 
@@ -28,7 +28,7 @@ func TestClientPausesTargetHolders(t *testing.T) {
 			p := maker.Make(seed, 5)
 			var h *history.History
 			t.Run(fmt.Sprint(test.plan, seed), func(t *testing.T) { h = sim.Run(t, &p, seed) })
-			stats := check.Judge(h, p.Floors).Stats
+			stats := plancheck.Judge(h, p.Floors).Stats
 			require.Equal(t, len(p.Steps), stats.Faults[plan.PauseClient].Seen)
 			least, most := test.late(len(p.Steps))
 			require.GreaterOrEqual(t, stats.Damage.Stale, least, "%s, seed %d", test.plan, seed)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/catalog"
+	"github.com/quorumlock/redlock/chaos/internal/ourlock/plancheck"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/sim"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic"
 )
@@ -30,7 +31,7 @@ func TestEachRoundOfASoakHasACompleteHistory(t *testing.T) {
 		}
 		var seeds []uint64
 		require.NoError(t, traffic.Soak(t.Context(), s, sim.New(s), next, func(r traffic.Round) error {
-			judged := check.Judge(r.History, history.Floors{Grants: 1, Healed: 1})
+			judged := plancheck.Judge(r.History, history.Floors{Grants: 1, Healed: 1})
 			require.Equal(t, check.AsPromised, judged.Verdict, judged.Why)
 			require.Equal(t, len(p.Steps), judged.Stats.Faults[plan.Kill].Seen)
 			seeds = append(seeds, r.History.Seed)

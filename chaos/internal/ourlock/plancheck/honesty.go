@@ -1,0 +1,68 @@
+package plancheck
+
+import (
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+)
+
+// Honesty returns the reasons why a run is inconclusive, or nil if the run has the minimum activity
+// that floors requires. It adds the counts of our client's features to [check.Index.Honesty].
+func Honesty(h *history.History, floors history.Floors) []string {
+	x := newIndex(h)
+	var s Stats
+	x.count(&s)
+	s.Progress = x.liveness()
+	return x.honesty(floors, &s)
+}
+
+func (x *index) honesty(floors history.Floors, s *Stats) []string {
+	more := []check.Minimum{
+		{What: "recoveries from a holder's crash", Want: floors.Crashes, Got: s.Progress.Judged},
+		{What: "data losses while a lock was held", Want: floors.LossesWhileHeld, Got: s.LossesWhileHeld},
+		{What: "manual extensions", Want: floors.Extensions, Got: s.Work.Extensions},
+		{What: "keep-alive renewals", Want: floors.Renewals, Got: s.Work.Renewals},
+		{What: "repaired keys", Want: floors.Heals, Got: s.Work.Heals},
+		{What: "nodes reused after a fault", Want: floors.Returns, Got: s.Work.Returns},
+	}
+	for i, floor := range floors.Mix.Counts() {
+		more = append(more, check.Minimum{What: history.MixLabels[i], Want: floor, Got: s.Mix.Counts()[i]})
+	}
+	return x.Honesty(floors, s.Activity, more...)
+}
+
+// count fills in the activity counts of s.
+func (x *index) count(s *Stats) {
+	s.Activity = x.Activity()
+	s.Events, s.Names, s.Attempts = len(x.Events), len(x.Locks), len(x.Calls)
+
+	s.Failed = map[string]int{}
+	for i := range x.Calls {
+		if c := &x.Calls[i]; c.Outcome == history.Refused {
+			s.Failed[c.Class]++
+		}
+	}
+
+	for i := range x.Events {
+		s.Work.Follow(&x.Events[i])
+		s.Mix.Follow(&x.Events[i])
+	}
+	s.Work.Returns = x.reusedNodes()
+	s.LossesWhileHeld = x.lossesWhileHeld()
+}
+
+// lossesWhileHeld counts the faults that erased a node's keys or stepped its clock while a client
+// held a lock.
+func (x *index) lossesWhileHeld() (count int) {
+	for i := range x.Faults {
+		e := &x.Faults[i]
+		held := func(b history.HoldInterval) bool { return b.From <= e.From && e.From < b.To }
+		losesKeys := plan.LossOf(e.Fault) != plan.NoLoss || check.IsClockStep(e)
+		if losesKeys && slices.ContainsFunc(x.HoldIntervals, held) {
+			count++
+		}
+	}
+	return count
+}
