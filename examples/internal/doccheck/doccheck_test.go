@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorumlock/redlock/internal/testkit/recipe"
@@ -71,11 +71,11 @@ func TestShellBlocksNameFilesOfTheClone(t *testing.T) {
 	paths := regexp.MustCompile(`\s((\./|examples/)\w[\w./-]*\w)`)
 	checked := 0
 	for _, page := range r {
-		for _, block := range descendants[*ast.FencedCodeBlock](page.markdown) {
-			if string(block.Language(page.content)) != "sh" {
+		for _, block := range descendants[*ast.CodeBlock](page.markdown) {
+			if language, _ := block.Language(page.content); language != "sh" {
 				continue
 			}
-			script := string(block.Lines().Value(page.content))
+			script := block.Value.Str(page.content)
 			directory := "."
 			if rest, ok := strings.CutPrefix(script, "cd "); ok {
 				directory = strings.Fields(rest)[0]

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
-	extast "github.com/yuin/goldmark/extension/ast"
+	"github.com/yuin/goldmark/v2/ast"
+	extast "github.com/yuin/goldmark/v2/extension/ast"
 )
 
 var (
@@ -30,9 +30,9 @@ func (f file) links() []link {
 	for _, node := range descendants[ast.Node](f.markdown) {
 		switch node := node.(type) {
 		case *ast.Link:
-			links = append(links, link{string(node.Destination), node.Pos()})
+			links = append(links, link{node.Destination.Value(f.content), node.Pos()})
 		case *ast.Image:
-			links = append(links, link{string(node.Destination), node.Pos()})
+			links = append(links, link{node.Destination.Value(f.content), node.Pos()})
 		}
 	}
 	if f.isSource() {
@@ -102,7 +102,7 @@ func (f file) listedDirectories() []string {
 	var directories []string
 	for _, row := range descendants[*extast.TableRow](f.markdown) {
 		for _, code := range descendants[*ast.CodeSpan](row.FirstChild()) {
-			if name, ok := strings.CutSuffix(f.plainText(code), "/"); ok {
+			if name, ok := strings.CutSuffix(code.Value.Value(f.content), "/"); ok {
 				directories = append(directories, name)
 			}
 		}

@@ -12,10 +12,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 const root = "../../.."
@@ -30,8 +29,7 @@ type file struct {
 func newFile(name string, content []byte) file {
 	f := file{path: name, content: content}
 	if path.Ext(name) == ".md" {
-		parser := goldmark.New(goldmark.WithExtensions(extension.Table)).Parser()
-		f.markdown = parser.Parse(text.NewReader(content))
+		f.markdown = parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(content)
 	}
 	return f
 }
@@ -92,8 +90,13 @@ func descendants[T ast.Node](parent ast.Node) []T {
 // plainText returns the text of a node without its markup.
 func (f file) plainText(node ast.Node) string {
 	var b strings.Builder
-	for _, part := range descendants[*ast.Text](node) {
-		b.Write(part.Value(f.content))
+	for _, part := range descendants[ast.Node](node) {
+		switch part := part.(type) {
+		case *ast.Text:
+			b.WriteString(part.Value.Value(f.content))
+		case *ast.CodeSpan:
+			b.WriteString(part.Value.Value(f.content))
+		}
 	}
 	return b.String()
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	markdown "github.com/yuin/goldmark/ast"
+	markdown "github.com/yuin/goldmark/v2/ast"
 	"golang.org/x/tools/go/packages"
 )
 
@@ -51,13 +51,15 @@ func (r repository) brokenSnippets(t *testing.T) []string {
 
 func (r repository) parseSnippets(fset *token.FileSet) (snippets []snippet, problems []string) {
 	for _, f := range r {
-		for _, block := range descendants[*markdown.FencedCodeBlock](f.markdown) {
-			language := strings.ToLower(string(block.Language(f.content)))
-			if (language != "go" && language != "golang") || block.Lines().Len() == 0 {
+		for _, block := range descendants[*markdown.CodeBlock](f.markdown) {
+			language, _ := block.Language(f.content)
+			isGo := strings.EqualFold(language, "go") || strings.EqualFold(language, "golang")
+			lines := block.Value.Segments()
+			if !isGo || len(lines) == 0 {
 				continue
 			}
 			// The line directive makes errors refer to the Markdown file.
-			code := fmt.Sprintf("//line %s\n%s", f.position(block.Lines().At(0).Start), block.Lines().Value(f.content))
+			code := fmt.Sprintf("//line %s\n%s", f.position(lines[0].Start), block.Value.Str(f.content))
 			if s, err := parseSnippet(fset, code); err != nil {
 				problems = append(problems, err.Error())
 			} else {
