@@ -3,18 +3,14 @@
 package strictyaml
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // MaxSize is the size limit of a file, in bytes.
@@ -45,45 +41,18 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	if len(data) > MaxSize {
 		return Errorf("%s: the file is larger than the limit of %d MiB", f.Name, MaxSize>>20)
 	}
-	if json.Valid(data) {
-		data = toYAML(data)
-	}
-	// Leave files with a UTF-16 byte order mark to the YAML library, which decodes them.
-	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		data = bytes.ToValidUTF8(data, []byte("\uFFFD"))             // for example, a comment in Windows-1252
-		data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // no-break spaces from a web page
-	}
-	var root, next yaml.Node
-	documents := yaml.NewDecoder(bytes.NewReader(data))
-	switch err := documents.Decode(&root); {
-	case errors.Is(err, io.EOF):
-		return Errorf("%s: the file is empty", f.Name)
-	case err != nil && regexp.MustCompile(`(?m)(^|\s)/[/*]`).Match(data):
-		return Errorf("%s: %w; comments start with #", f.Name, err)
-	case err != nil && strings.Contains(err.Error(), "cannot start any token"):
-		return Errorf("%s: %w; indent with spaces instead of tabs, and remove Markdown fences", f.Name, err)
-	case err != nil:
+
+	root, err := parse(data)
+	if err != nil {
 		return Errorf("%s: %w", f.Name, err)
 	}
-	if err := documents.Decode(&next); !errors.Is(err, io.EOF) && (err != nil || next.Content[0].Tag != "!!null") {
-		return Errorf("%s: the file continues after its first document; use one file for each", f.Name)
-	}
-	f.lines = map[string]int{"": root.Content[0].Line}
-	err = f.decode("", root.Content[0], reflect.ValueOf(v).Elem())
+
+	f.lines = map[string]int{"": root.Line}
+	err = f.decode("", root, reflect.ValueOf(v).Elem())
 	if f.Validate != nil {
 		err = Join(err, f.Validate())
 	}
 	return f.report(err)
-}
-
-// toYAML replaces the parts of JSON that the YAML library rejects: tabs, and escapes such as \/.
-func toYAML(data []byte) []byte {
-	data = bytes.ReplaceAll(data, []byte("\t"), []byte(" "))
-	return regexp.MustCompile(`"(\\.|[^"\\])*"`).ReplaceAllFunc(data, func(quoted []byte) []byte {
-		var s string
-		_ = json.Unmarshal(quoted, &s) // cannot fail, because data is valid JSON
-		return strconv.AppendQuote(nil, s)
-	})
 }
 
 // Has reports whether the decoded document has a value at path.
@@ -133,6 +102,8 @@ func (f *File) decodeField(parent string, key, value *yaml.Node, v reflect.Value
 	name := Canonical(key.Value, keys)
 	path, i := pathOf(name), slices.Index(keys, name)
 	switch {
+	case i < 0 && slashComment.MatchString(name): // in braces, such a comment becomes a part of the next key
+		return atLine(key.Line, parent, errSlashComment)
 	case i < 0 && value.Tag == "!!null" && inBraces:
 		return atLine(key.Line, path, errors.New("not a key; a list needs brackets, as in [1, 2]"))
 	case i < 0:
