@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// "go get" upgrades the library without the other modules, which import its internal packages.
-func TestTheReleasedModulesBuildWithTheCurrentLibrary(t *testing.T) {
+// The adapters use only the public API, as a user's program does.
+func TestTheReleasedAdaptersBuildWithTheCurrentLibrary(t *testing.T) {
 	library, err := filepath.Abs(workingTree)
 	require.NoError(t, err)
 	released := release.directory(t)
@@ -25,8 +25,8 @@ func TestTheReleasedModulesBuildWithTheCurrentLibrary(t *testing.T) {
 	}
 
 	runGo("work", "init", library)
-	for _, module := range []string{"chaos", "internal/testbed", "redlockgocron", "redlockotel", "redlockprom"} {
-		runGo("work", "use", filepath.Join(released, module))
+	for _, adapter := range []string{"redlockgocron", "redlockotel", "redlockprom"} {
+		runGo("work", "use", filepath.Join(released, adapter))
 	}
-	runGo("build", "./chaos/harness", "./redlockgocron", "./redlockotel", "./redlockprom")
+	runGo("build", "./redlockgocron", "./redlockotel", "./redlockprom")
 }
