@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"crypto/x509"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/redis/nodelist"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // urlsEnv is the environment variable for the URLs. It keeps passwords off the command line, which
@@ -30,13 +30,8 @@ func parseURLs(list string) (servers []*redis.Options, err error) {
 	if servers, err = nodelist.Options(strings.Split(list, ",")); err != nil {
 		return nil, err
 	}
-	for _, server := range servers {
-		if path := os.Getenv("REDLOCK_CA"); path != "" && server.TLSConfig != nil {
-			server.TLSConfig.RootCAs = x509.NewCertPool()
-			if pem, err := os.ReadFile(path); err != nil || !server.TLSConfig.RootCAs.AppendCertsFromPEM(pem) {
-				return nil, fmt.Errorf("cannot read a certificate from %s; set REDLOCK_CA to a PEM file", path)
-			}
-		}
+	if err := setRoots(servers); err != nil {
+		return nil, err
 	}
 	client, err := redlock.New(servers, nil) // rejects repeated servers
 	if err != nil {
@@ -44,6 +39,26 @@ func parseURLs(list string) (servers []*redis.Options, err error) {
 	}
 	return servers, client.Close()
 }
+
+// setRoots makes the servers with TLS use the CA file in the environment, if there is one.
+func setRoots(servers []*redis.Options) error {
+	if !slices.ContainsFunc(servers, usesTLS) {
+		return nil
+	}
+
+	roots, err := userinput.RootsFromEnv()
+	if err != nil {
+		return fmt.Errorf("%s: %w", userinput.RootsEnv, err)
+	}
+	for _, server := range servers {
+		if usesTLS(server) {
+			server.TLSConfig.RootCAs = roots
+		}
+	}
+	return nil
+}
+
+func usesTLS(server *redis.Options) bool { return server.TLSConfig != nil }
 
 func usesRESP3(server *redis.Options) bool { return server.Protocol != 2 }
 

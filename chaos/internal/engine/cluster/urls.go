@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/internal/redis/nodelist"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // NewURLs returns a cluster of user-supplied servers. Faults are injected only on the client side,
@@ -65,7 +64,7 @@ func Masters(urls []string) (masters []Master, err error) {
 		return nil, err
 	}
 	defer client.Close()
-	roots, err := readRoots()
+	roots, err := userinput.RootsFromEnv()
 	if err != nil {
 		return nil, err
 	}
@@ -76,23 +75,6 @@ func Masters(urls []string) (masters []Master, err error) {
 		masters = append(masters, Master{options})
 	}
 	return masters, nil
-}
-
-// readRoots returns the certificates that REDLOCK_CA names, or nil if it is empty.
-func readRoots() (*x509.CertPool, error) {
-	path := os.Getenv("REDLOCK_CA")
-	if path == "" {
-		return nil, nil
-	}
-	pem, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read the CA file: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("the CA file %s contains no PEM certificate", path)
-	}
-	return roots, nil
 }
 
 // String describes the server without its password.

@@ -1,4 +1,4 @@
-// Package input reads the command's flags, environment variables and files.
+// Package input reads the command's flags and environment variables.
 //
 // It removes what editors and env files add to a value, such as carriage returns, byte order
 // marks and quotes. Where removing them could select a different lock, it rejects the value.
@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // A Spec describes a flag.
@@ -100,7 +101,7 @@ func (f *Flag) Lookup() (Source, []string) {
 	if len(f.given) > 0 {
 		return Source{Name: "-" + f.Name, Flag: true}, f.given
 	}
-	if value := os.Getenv(f.env); Clean(value) != "" || f.verbatim && value != "" {
+	if value := os.Getenv(f.env); userinput.Clean(value) != "" || f.verbatim && value != "" {
 		return Source{Name: f.env}, []string{value}
 	}
 	return Source{}, nil

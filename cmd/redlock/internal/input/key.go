@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // The prefix and the name form the Redis key. They are checked and never cleaned: a client
@@ -18,11 +20,11 @@ func CheckName(name string) error {
 	switch {
 	case strings.ContainsRune(name, '\r'):
 		return strayError("contains", '\r')
-	case isInvisible(first):
+	case userinput.IsInvisible(first):
 		return strayError("starts with", first)
-	case isInvisible(last):
+	case userinput.IsInvisible(last):
 		return strayError("ends with", last)
-	case isQuoted(name):
+	case userinput.IsQuoted(name):
 		return errors.New("includes its quotes, which would select a different lock: remove them")
 	}
 	return nil

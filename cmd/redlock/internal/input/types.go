@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/internal/tools/duration"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // Verbatim returns a flag that stores its last value unchanged, if the check function accepts it.
@@ -37,7 +37,7 @@ func Verbatim(to *string, check func(string) error, s Spec) *Flag {
 func String(to *string, s Spec) *Flag {
 	s.Default = cmp.Or(s.Default, *to)
 	return Repeated(s, func(_ Source, values []string) error {
-		*to = Clean(values[len(values)-1])
+		*to = userinput.Clean(values[len(values)-1])
 		return nil
 	})
 }
@@ -46,10 +46,10 @@ func String(to *string, s Spec) *Flag {
 // repeat, expecting the command to act on every value.
 func Single(to *string, s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
-		*to = Clean(values[0])
+		*to = userinput.Clean(values[0])
 		for _, value := range values[1:] {
-			if Clean(value) != *to {
-				return from.Errorf("got both %s and %s: run one command for each value", display.Value(*to), display.Value(Clean(value)))
+			if userinput.Clean(value) != *to {
+				return from.Errorf("got both %s and %s: run one command for each value", display.Value(*to), display.Value(userinput.Clean(value)))
 			}
 		}
 		return nil
@@ -64,7 +64,7 @@ var trailingComment = regexp.MustCompile(`\s#.*`)
 func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
 		for _, value := range values {
-			text := Clean(trailingComment.ReplaceAllString(value, ""))
+			text := userinput.Clean(trailingComment.ReplaceAllString(value, ""))
 			parsed, err := parse(text)
 			if err != nil {
 				return from.Errorf("%s %w", display.Value(text), err)
@@ -125,20 +125,3 @@ func Choice[T ~string](to *T, choices []T, s Spec) *Flag {
 		return choice, nil
 	}, s)
 }
-
-// Clean removes white space, invisible characters and one pair of quotes from around a value.
-func Clean(value string) string {
-	value = strings.TrimFunc(value, isInvisible)
-	if isQuoted(value) {
-		return strings.TrimFunc(value[1:len(value)-1], isInvisible)
-	}
-	return value
-}
-
-func isQuoted(s string) bool {
-	return len(s) >= 2 && s[0] == s[len(s)-1] && (s[0] == '"' || s[0] == '\'')
-}
-
-// isInvisible reports whether r is white space or a format character, such as a byte order
-// mark or a zero-width space.
-func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }

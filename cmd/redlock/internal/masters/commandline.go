@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // CommandLine returns a redlock command line for bash that uses the same nodes and prefix as s.
@@ -55,7 +55,7 @@ func (s *Settings) connectionWords() (words []string) {
 
 // cannotRepeat reports whether a flag's value has a password, or names a pipe that has been read.
 func (s *Settings) cannotRepeat(flag, value string) bool {
-	_, isPipe := s.files.streams[input.Clean(value)]
+	_, isPipe := s.files.streams[userinput.Clean(value)]
 	return isPipe || flag == "nodes" && strings.Contains(value, "@")
 }
 

@@ -5,7 +5,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 // files reads configuration files repeatedly. It remembers the text of pipes and devices, which can
@@ -20,12 +20,12 @@ func (f *files) read(name string) (string, error) {
 		return text, nil
 	}
 	if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() {
-		return input.ReadConfig(name)
+		return userinput.ReadConfig(name)
 	}
 	if f.sealed {
 		return "", errors.New("it is no longer a regular file")
 	}
-	text, err := input.ReadConfig(name)
+	text, err := userinput.ReadConfig(name)
 	if err == nil {
 		f.streams[name] = text
 	}

@@ -1,4 +1,4 @@
-package input_test
+package userinput_test
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-package input_test
+package userinput_test
 
 import (
 	"encoding/binary"
@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
 func writeContent(t *testing.T, content string) string {
@@ -24,7 +24,7 @@ func writeContent(t *testing.T, content string) string {
 
 func readContent(t *testing.T, content string) (string, error) {
 	t.Helper()
-	return input.ReadConfig(writeContent(t, content))
+	return userinput.ReadConfig(writeContent(t, content))
 }
 
 func TestEveryEncodingAndLineEndingGivesTheSameText(t *testing.T) {
@@ -60,25 +60,25 @@ func TestAFileThatCouldBeMisreadIsRejected(t *testing.T) {
 
 func TestReadFileKeepsTheCharactersThatAMetricLabelCanHave(t *testing.T) {
 	const want = "up{lock=\"a\x1b\ufeff\ufffdb\"} 1\n"
-	got, err := input.ReadFile(writeContent(t, want), input.MaxFileSize)
+	got, err := userinput.ReadFile(writeContent(t, want), userinput.MaxFileSize)
 	require.NoError(t, err)
 	assert.Equal(t, want, got)
 }
 
 func TestReadingStopsAtTheSizeLimit(t *testing.T) {
-	largest := strings.Repeat("#", input.MaxFileSize)
+	largest := strings.Repeat("#", userinput.MaxFileSize)
 	_, err := readContent(t, largest)
 	require.NoError(t, err)
 	_, err = readContent(t, largest+"#")
 	require.ErrorContains(t, err, "limit of 1 MiB")
 	if runtime.GOOS != "windows" {
-		_, err = input.ReadFile("/dev/zero", input.MaxFileSize)
+		_, err = userinput.ReadFile("/dev/zero", userinput.MaxFileSize)
 		require.ErrorContains(t, err, "limit of 1 MiB")
 	}
 }
 
 func TestErrorsOmitTheFileName(t *testing.T) {
-	_, err := input.ReadFile("hunter2", input.MaxFileSize)
+	_, err := userinput.ReadFile("hunter2", userinput.MaxFileSize)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	assert.NotContains(t, err.Error(), "hunter2")
 }

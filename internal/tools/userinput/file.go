@@ -1,4 +1,6 @@
-package input
+// Package userinput reads the files and values that users give to the CLI, the chaos harness and the
+// benchmark. It removes what editors and env files add, so that all three accept the same input.
+package userinput
 
 import (
 	"errors"
@@ -11,7 +13,7 @@ import (
 )
 
 // MaxFileSize limits every configuration file. It is several times the size of a system's CA
-// bundle, the largest file that the command has a reason to read.
+// bundle, the largest file that a command has a reason to read.
 const MaxFileSize = 1 << 20
 
 // ReadConfig returns the text of a node list, a password, a certificate or a key. It is like
@@ -73,14 +75,4 @@ func readAtMost(name string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 	return io.ReadAll(io.LimitReader(f, limit))
-}
-
-// IsTerminal reports whether r is a character device, rather than a file or a pipe.
-func IsTerminal(r io.Reader) bool {
-	f, ok := r.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

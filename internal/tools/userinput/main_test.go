@@ -1,0 +1,12 @@
+package userinput_test
+
+import (
+	"testing"
+
+	"github.com/quorumlock/redlock/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Clear()
+	m.Run()
+}
