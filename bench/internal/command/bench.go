@@ -93,6 +93,10 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 	for _, c := range b.Peers {
 		run.Clients = append(run.Clients, report.P(c.Name, c.About))
 	}
+	if err := report.CheckFolder(s.out); err != nil {
+		return outcome{run: run, errs: []error{err}}
+	}
+
 	o := outcome{run: run, replaced: b.replacedCommand(s)}
 	began := time.Now()
 	for _, which := range s.scenarios {

@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
+// benchstatStart identifies a report's file for benchstat, so it must stay the same in every release.
+const benchstatStart = "pkg: github.com/quorumlock/redlock/bench\n"
+
 func number(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }
 
 // writeBenchstat writes the run in the format of "go test -bench", for benchstat. Each round of
 // each case is one line.
 func writeBenchstat(r *Run, b *bytes.Buffer) error {
-	fmt.Fprintf(b, "pkg: github.com/quorumlock/redlock/bench\ncpu: %s\n", r.Machine.Processor)
+	fmt.Fprintf(b, "%scpu: %s\n", benchstatStart, r.Machine.Processor)
 	for _, section := range r.Sections {
 		var order []string
 		lines := map[string][]string{} // one line per round, by benchmark name

@@ -13,6 +13,9 @@ type chart struct {
 	from    string  // quantity at which a bar starts on a log scale; empty for linear bars from zero
 }
 
+// file returns the chart's file name for the named run.
+func (c *chart) file(run string) string { return run + "-" + c.section + ".png" }
+
 var charts = []chart{
 	{
 		section: "commands", columns: "N", rows: "what", to: "total",

@@ -8,9 +8,10 @@ import (
 	"github.com/quorumlock/redlock/internal/tools/program"
 )
 
-var pageHead = `# Benchmark report
+// pageStart identifies a report, so it must stay the same in every release.
+const pageStart = "# Benchmark report\n\nThis file is generated from the JSON files in "
 
-This file is generated from the JSON files in ` + "`benchmarks/`. To rebuild it, run `" + program.Command("./bench") + " -render FOLDER`" + `.
+var pageHead = pageStart + "`benchmarks/`. To rebuild it, run `" + program.Command("./bench") + " -render FOLDER`" + `.
 
 - A cell shows the median of the rounds, with the minimum and maximum in parentheses if they differ. In per-node columns, the range is over the nodes.
 - A **prediction** is a count that must hold on any machine. A wrong prediction fails the run.

@@ -24,7 +24,7 @@ func (r *Run) draw(folder, name string) ([]image, error) {
 		if len(g.rows) == 0 {
 			continue
 		}
-		p := image{c.section, c.title, name + "-" + c.section + ".png"}
+		p := image{c.section, c.title, c.file(name)}
 		if err := writePNG(newPainter(g).paint(p.title, c.about, r.subjects()), filepath.Join(folder, p.file)); err != nil {
 			return nil, fmt.Errorf("%s: %w", p.file, err)
 		}
