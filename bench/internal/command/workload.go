@@ -56,7 +56,7 @@ func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 func checkApplies(name string, w workload.Spec) error {
 	contended := w.Contended > 0 || w.Tick > 0
 	switch {
-	case name == "hosts" && !contended && w.Ping == 0:
+	case name == "hosts" && w.Hosts > 1 && !contended && w.Ping == 0:
 		return errors.New("-hosts applies only to contended jobs, -tick and -ping; add a share such as -contended 100%")
 	case name == "contenders" && !contended:
 		return errors.New("-contenders applies only to contended jobs; add a share such as -contended 100%")

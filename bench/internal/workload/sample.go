@@ -18,6 +18,9 @@ const (
 	maxLongWaits  = 20          // limit on waiters that poll hundreds of times or more
 	maxSimulated  = 50_000      // limit on commands for all node counts; about 10 s of CPU time
 	startWindow   = time.Minute // a real-time run starts all its jobs within this time
+
+	maxSampleHosts = 50 // limits the connections to each node
+	fewHosts       = 5  // a sample keeps this many hosts, and shortens its jobs instead
 )
 
 // steady returns the workload with enough jobs to represent the steady state. The number of jobs is
@@ -50,9 +53,11 @@ func (c *Config) endless() Spec {
 }
 
 // Sample returns the reduced workload that is actually run. It has at least one contended job if
-// the full workload has any. Its jobs may be shortened in a simulation, but never in real time.
+// the full workload has any. It may have fewer jobs and fewer hosts. Its jobs may be shortened in a
+// simulation, but never in real time.
 func (c *Config) Sample(quick bool) Spec {
 	w := c.steady()
+	w.Hosts = min(w.Hosts, maxSampleHosts)
 	if w.Tick > 0 {
 		return c.samplePeriods(w, quick)
 	}
@@ -69,12 +74,17 @@ func (c *Config) Sample(quick bool) Spec {
 	}
 	if c.RealTime {
 		limit(max(int(startWindow/w.Interval), 1))
+		for w.Hosts > fewHosts && c.commands(w) > maxSimulated {
+			w.Hosts = halveHosts(w.Hosts)
+		}
 		return w
 	}
 	for commands := c.commands(w); commands > maxSimulated; commands = c.commands(w) {
 		switch {
 		case w.Jobs > fewJobs:
 			limit(max(w.Jobs*maxSimulated/commands/fewJobs, 1) * fewJobs)
+		case w.Hosts > fewHosts:
+			w.Hosts = halveHosts(w.Hosts)
 		case w.Ping > 0 && w.Interval > w.Duration: // most calls of Ping fall between the jobs
 			w.Interval = (w.Interval / 2).Round(time.Millisecond)
 		default:
@@ -85,7 +95,7 @@ func (c *Config) Sample(quick bool) Spec {
 }
 
 // samplePeriods reduces a workload under once: first to fewer periods, then to fewer jobs per
-// period, and then to a shorter period, which still has a run and an idle tick.
+// period, then to fewer hosts, and then to a shorter period, which still has a run and an idle tick.
 func (c *Config) samplePeriods(w Spec, quick bool) Spec {
 	runs, budget := maxSampleRuns, maxSimulated
 	if quick {
@@ -102,6 +112,8 @@ func (c *Config) samplePeriods(w Spec, quick bool) Spec {
 		case w.PerPeriod > 1:
 			w.PerPeriod /= 2
 			w.Jobs = w.PerPeriod
+		case w.Hosts > fewHosts:
+			w.Hosts = halveHosts(w.Hosts)
 		case w.Period >= 2*time.Second:
 			w.Period = (w.Period / 2).Truncate(time.Second)
 			w.Tick = min(w.Tick, w.Period/2)
@@ -112,6 +124,8 @@ func (c *Config) samplePeriods(w Spec, quick bool) Spec {
 	}
 	return w
 }
+
+func halveHosts(hosts int) int { return max(hosts/2, fewHosts) }
 
 func (c *Config) commands(w Spec) (sum int) {
 	for _, nodes := range c.Masters {
@@ -215,6 +229,9 @@ func split(w Spec, nodes int, p cost.Prediction) (setup int, rest cost.Count) {
 // Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".
 func Describe(sample Spec) string {
 	phrase := fmt.Sprintf("%s of %v (%d contended)", countJobs(sample.Jobs), sample.Duration, sample.Contenders())
+	if sample.OtherHosts() > 1 {
+		phrase += fmt.Sprintf(" on %d hosts", sample.Hosts)
+	}
 
 	var calls []string
 	if sample.Tick > 0 {

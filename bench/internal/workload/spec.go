@@ -14,7 +14,7 @@ type Spec struct {
 
 	// Tick is the interval at which each host calls package once for each job, or 0 for plain locks.
 	// With a Tick, PerPeriod jobs start at the beginning of every Period, Jobs is the number of runs
-	// in all periods, and every run is contended.
+	// in all periods, and every run is contended unless there is only one host.
 	Tick      time.Duration
 	Period    time.Duration
 	PerPeriod int
@@ -35,6 +35,14 @@ const (
 // firstPing is the time of each host's first call of Ping. It keeps the calls from coinciding with
 // an extension, where a race would decide whether the client checks its idle connection.
 const firstPing = 10 * time.Millisecond
+
+// OtherHosts is like [cost.Workload.OtherHosts], but is 0 for a single host.
+func (s Spec) OtherHosts() int {
+	if s.Hosts == 1 {
+		return 0
+	}
+	return s.Workload.OtherHosts()
+}
 
 // hosts returns the number of hosts with that role.
 func (s Spec) hosts(r role) int {
