@@ -50,7 +50,31 @@ func (s Spec) sumChecks(r role, nodes int, checks func(role) int) int {
 		return s.hosts(r) * nodes * checks(r)
 	}
 	queues := s.queueNodes(nodes)
-	return s.hosts(r) * (queues*checks(poller) + (nodes-queues)*checks(contender))
+	return s.hosts(r)*(nodes-queues)*checks(contender) + queues*s.sumPollerChecks(checks)
+}
+
+// sumPollerChecks returns the sum of checks over the waiting hosts, on a node that has a queue. A waiter
+// far from the front polls so rarely that its connection becomes idle.
+func (s Spec) sumPollerChecks(checks func(role) int) int {
+	byRole := map[role]int{} // rounding leaves only a few roles, which keeps the prediction fast
+	return s.sumOverWaiters(func(w cost.Waiter) int {
+		pause := (w.LongestPause() + time.Second - 1).Truncate(time.Second)
+		poller := role{pollEvery: max(pause, idleAfter)} // shorter pauses need no check either
+
+		if _, ok := byRole[poller]; !ok {
+			byRole[poller] = checks(poller)
+		}
+		return byRole[poller]
+	})
+}
+
+// sumOverWaiters estimates the sum of count over the other hosts, from a sample of them.
+func (s Spec) sumOverWaiters(count func(cost.Waiter) int) int {
+	waiters, sum := s.Waiters(), 0
+	for _, w := range waiters {
+		sum += count(w)
+	}
+	return sum * s.OtherHosts() / max(len(waiters), 1)
 }
 
 // queueNodes estimates the number of nodes on which one client waits at the same time.
@@ -153,11 +177,11 @@ func (s Spec) jobRequests(r role, job cost.Job) []request {
 		return slices.Concat(arrival, s.recordReads(job), []request{{at: job.End}})
 	}
 
-	polls := arrival // their exact times do not matter, because they never let the connection become idle
-	for at := job.Arrival + idleAfter; at < job.End; at += idleAfter {
-		polls = append(polls, request{at: at})
+	requests := slices.Concat(arrival, s.recordReads(job))
+	for at := job.Arrival + r.pollEvery; at < job.End; at += r.pollEvery {
+		requests = append(requests, request{at: at})
 	}
-	return append(polls, request{at: job.End})
+	return sortedByTime(append(requests, request{at: job.End}))
 }
 
 // recordReads returns the requests with which a waiter looks for the record of a job under once.

@@ -3,8 +3,6 @@ package workload
 import (
 	"time"
 
-	"github.com/quorumlock/redlock/internal/lock/retry"
-	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/internal/tools/cost"
 )
 
@@ -23,10 +21,8 @@ var (
 	recordRun = readAbsent.Times(4).Plus(create.Times(2), replace)
 )
 
-const (
-	firstSubscriptionCheck = time.Second      // the delay of a subscription's first PING
-	subscriptionIdle       = 30 * time.Second // how long a client keeps an unused subscription
-)
+// subscriptionIdle is how long a client keeps an unused subscription.
+const subscriptionIdle = 30 * time.Second
 
 // Predict extends [cost.Workload.Predict] with the timers. Holders includes all commands of host 0,
 // and Contenders those of the other hosts. Acquire includes the commands for records and for the
@@ -149,8 +145,8 @@ func (s Spec) predictContenders(nodes int) cost.Breakdown {
 	b.Acquire = b.Acquire.Minus(s.omittedAttempts(nodes))
 
 	subscriptions, checks := s.subscriptions(nodes)
-	b.Handshake = b.Handshake.Plus(subscription.Times(subscriptions * s.OtherHosts()))
-	b.Ping = b.Ping.Plus(check.Times(checks * s.OtherHosts()))
+	b.Handshake = b.Handshake.Plus(subscription.Times(subscriptions))
+	b.Ping = b.Ping.Plus(check.Times(checks))
 	return b
 }
 
@@ -171,7 +167,7 @@ func (s Spec) omittedAttempts(nodes int) cost.Count {
 	return attempt.Predict(nodes).Contenders.Locking().Times(omitted)
 }
 
-// subscriptions returns how often a host that waits under once subscribes, and how often it checks
+// subscriptions returns how often the hosts that wait under once subscribe, and how often they check
 // a subscription with a PING.
 func (s Spec) subscriptions(nodes int) (subscriptions, checks int) {
 	waits := s.periods() * s.queueNodes(nodes) // the waiters of one client share a node's subscription
@@ -179,13 +175,10 @@ func (s Spec) subscriptions(nodes int) (subscriptions, checks int) {
 		waits = s.Jobs
 	}
 
-	every := redisnode.ListenerPolls * retry.LongPoll(s.wait(), 0)
-	for at := firstSubscriptionCheck; at < s.wait(); at += every {
-		checks += waits
-	}
+	checks = waits * s.sumOverWaiters(cost.Waiter.SubscriptionPings)
 
 	if !s.ShortLived && s.Period-s.Duration < subscriptionIdle {
-		return s.queueNodes(nodes), checks
+		return s.queueNodes(nodes) * s.OtherHosts(), checks
 	}
-	return waits, checks
+	return waits * s.OtherHosts(), checks
 }

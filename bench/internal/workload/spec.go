@@ -24,25 +24,22 @@ type Spec struct {
 }
 
 // A role is the part that a host plays in each job.
-type role int
+type role struct {
+	holds bool
 
-const (
-	holder    role = iota // host 0
-	contender             // any other host
-	poller                // a waiting contender, on the node that has the lock's queue
+	// pollEvery is the time between the polls of a waiting contender. It is set only for the node that
+	// has the lock's queue.
+	pollEvery time.Duration
+}
+
+var (
+	holder    = role{holds: true} // host 0
+	contender = role{}            // any other host
 )
 
 // firstPing is the time of each host's first call of Ping. It keeps the calls from coinciding with
 // an extension, where a race would decide whether the client checks its idle connection.
 const firstPing = 10 * time.Millisecond
-
-// OtherHosts is like [cost.Workload.OtherHosts], but is 0 for a single host.
-func (s Spec) OtherHosts() int {
-	if s.Hosts == 1 {
-		return 0
-	}
-	return s.Workload.OtherHosts()
-}
 
 // hosts returns the number of hosts with that role.
 func (s Spec) hosts(r role) int {

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/lock/retry"
 	"github.com/quorumlock/redlock/internal/redis/redisnode"
-	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -19,31 +17,32 @@ const (
 	listenerIdle = 30 * time.Second       // how long a client keeps an unused subscription
 )
 
-// contenders returns the contenders' mean cost over evenly spaced values of the jitter.
+// contenders returns the contenders' mean cost over the jitter and the places in the queue.
 func (w Workload) contenders(nodes int) (b Breakdown) {
-	if w.Contenders() == 0 {
+	if w.Contenders() == 0 || w.OtherHosts() == 0 {
 		return b
 	}
-	const samples = 8
-	for jitter := firstPoll / samples / 2; jitter < firstPoll; jitter += firstPoll / samples {
-		for ahead := range w.OtherHosts() {
-			w.addContenders(&b, nodes, w.polls(jitter, ahead))
-		}
+
+	waiters := w.Waiters()
+	for _, waiter := range waiters {
+		w.addContenders(&b, nodes, waiter)
 	}
+
+	scale := func(sum int) int { return (sum*w.OtherHosts() + len(waiters)/2) / len(waiters) }
 	for _, sum := range []*Count{&b.Handshake, &b.Ping, &b.Acquire, &b.Release, &b.Wait} {
-		*sum = Count{(sum.Received + samples/2) / samples, (sum.Executed + samples/2) / samples}
+		*sum = Count{scale(sum.Received), scale(sum.Executed)}
 	}
 	return b
 }
 
-// addContenders adds the cost of one host's contenders to b, if each waiter polls at the given times.
-func (w Workload) addContenders(b *Breakdown, nodes int, polls []time.Duration) {
+// addContenders adds the cost of one host's contenders to b, if each of them waits as waiter does.
+func (w Workload) addContenders(b *Breakdown, nodes int, waiter Waiter) {
 	ops, count := w.operations(), w.Contenders()
 	b.Acquire = b.Acquire.Plus(ops.refused.Times(nodes * count))
 	b.Release = b.Release.Plus(rollback.Times(nodes * count))
 	if w.Wait {
 		b.Wait = b.Wait.Plus(enqueue.Plus(grant).Times(count))
-		for done := range polls {
+		for done := range waiter.polls {
 			b.Wait = b.Wait.Plus(poll.Plus(look.Times(looksAfter(done, nodes))).Times(count))
 		}
 		b.Acquire = b.Acquire.Plus(ops.swap.Times(count), ops.acquire.Times((nodes-1)*count))
@@ -53,30 +52,11 @@ func (w Workload) addContenders(b *Breakdown, nodes int, polls []time.Duration) 
 	if w.ShortLived {
 		clients, perClient.Jobs, perClient.Contended = count, 1, 1
 	}
-	for _, t := range perClient.traffic(nodes, polls) {
-		subscriptions, pings := t.listen(polls)
+	for _, t := range perClient.traffic(nodes, waiter.polls) {
+		subscriptions, pings := t.listen(waiter)
 		b.Handshake = b.Handshake.Plus(ops.handshake.Plus(subscribe.Times(subscriptions)).Times(clients))
 		b.Ping = b.Ping.Plus(ping.Times((pings + t.idleGaps()) * clients))
 	}
-}
-
-// polls returns the times of a waiter's polls, counted from its arrival behind ahead other waiters.
-func (w Workload) polls(jitter time.Duration, ahead int) (times []time.Duration) {
-	job, every := w.Job(0), w.Every()
-	for now := job.Arrival; w.Wait && now < job.End; {
-		times = append(times, now-job.Arrival)
-		command := node.Command{Value: jitter.String()} // Patience derives its own jitter from the value
-		switch len(times) {
-		case 1:
-			command.Wait = firstPoll + jitter
-		case 2: // confirms the holder, and returns at once
-			continue
-		default:
-			command.Wait = max(firstPoll+jitter, retry.LongPoll(now-job.Arrival, ahead))
-		}
-		now += max(command.Patience("", w.TTL-now%every, ahead), retryMin)
-	}
-	return times
 }
 
 // looksAfter returns the number of other nodes on which a waiter reads the key after that many polls.
@@ -135,7 +115,7 @@ func (t traffic) idleGaps() (gaps int) {
 
 // listen returns how often the client subscribes on the node, and how often it checks the
 // subscription with a PING. The newest waiter has the shortest poll interval, and sets the pace.
-func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
+func (t traffic) listen(waiter Waiter) (subscriptions, pings int) {
 	var beat, checked time.Duration
 	for i, job := range t.waiters {
 		if i == 0 || job.Arrival-t.waiters[i-1].End >= listenerIdle {
@@ -147,8 +127,8 @@ func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
 			job.End = min(job.End, t.waiters[i+1].Arrival)
 		}
 		for ; beat < job.End; beat += listenerBeat {
-			sent, _ := slices.BinarySearch(polls, beat-job.Arrival)
-			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*retry.LongPoll(polls[sent-1], 0)) {
+			sent, _ := slices.BinarySearch(waiter.polls, beat-job.Arrival)
+			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*waiter.longPoll(waiter.polls[sent-1])) {
 				pings++
 				checked = beat
 			}

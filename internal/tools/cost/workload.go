@@ -80,7 +80,7 @@ func (w Workload) Job(i int) Job {
 func (w Workload) Contenders() int { return w.contendersAmong(w.Jobs) }
 
 // OtherHosts returns the number of contenders for each contended job.
-func (w Workload) OtherHosts() int { return max(w.Hosts-1, 1) }
+func (w Workload) OtherHosts() int { return cmp.Or(w.Hosts, 2) - 1 }
 
 func (w Workload) contendersAmong(jobs int) int { return int(math.Round(float64(jobs) * w.Contended)) }
 
