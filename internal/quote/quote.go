@@ -72,6 +72,23 @@ func Shorten(name string) string {
 	return prefix(name, MaxValue) + "..."
 }
 
+// ShellWord quotes s as one bash word that contains only printable characters.
+func ShellWord(s string) string {
+	if Printable(s) {
+		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	}
+	var word strings.Builder
+	for _, b := range []byte(s) {
+		// Escaping bytes rather than runes makes the word independent of the shell's locale.
+		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
+			fmt.Fprintf(&word, `\x%02x`, b)
+		} else {
+			word.WriteByte(b)
+		}
+	}
+	return "$'" + word.String() + "'"
+}
+
 // Duration returns d as people type it, such as "2h" instead of "2h0m0s". It does not round.
 func Duration(d time.Duration) string {
 	text := d.String()

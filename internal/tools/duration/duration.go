@@ -49,6 +49,14 @@ func Parse(text string) (time.Duration, error) {
 	return d, err
 }
 
+// ParseOrOff is like [Parse], but returns 0 for "off".
+func ParseOrOff(text string) (time.Duration, error) {
+	if text == "off" {
+		return 0, nil
+	}
+	return Parse(text)
+}
+
 // ParseSigned is like [Parse], but accepts negative durations.
 func ParseSigned(text string) (time.Duration, error) {
 	rest, sign := strings.TrimPrefix(text, "+"), time.Duration(1)
@@ -104,17 +112,28 @@ func isNumber(text string) bool {
 func Format(d time.Duration) string { return quote.Duration(d) }
 
 // Flag returns a value for [flag.FlagSet.Var] that parses into d. The default is d's current value.
-func Flag(d *time.Duration) flag.Value { return (*flagValue)(d) }
+func Flag(d *time.Duration) flag.Value { return &flagValue{d, Parse} }
 
-type flagValue time.Duration
+// FlagOrOff is like [Flag], but uses [ParseOrOff].
+func FlagOrOff(d *time.Duration) flag.Value { return &flagValue{d, ParseOrOff} }
 
-func (v *flagValue) String() string { return time.Duration(*v).String() }
+type flagValue struct {
+	value *time.Duration
+	parse func(string) (time.Duration, error)
+}
+
+func (v *flagValue) String() string {
+	if v.value == nil { // package flag compares each default with the zero value
+		return time.Duration(0).String()
+	}
+	return v.value.String()
+}
 
 func (v *flagValue) Set(text string) error {
-	d, err := Parse(strings.TrimSpace(text))
+	d, err := v.parse(strings.TrimSpace(text))
 	if err != nil {
 		return fmt.Errorf("it %w", err)
 	}
-	*v = flagValue(d)
+	*v.value = d
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
@@ -21,12 +21,12 @@ func (s *Settings) CommandLine(command, name string, flags ...string) string {
 	words := []string{"redlock", command}
 	looksLikeFlag := strings.HasPrefix(strings.TrimSpace(name), "-") // the flag parser ignores leading space
 	if name != "" && !looksLikeFlag {
-		words = append(words, display.ShellWord(name))
+		words = append(words, quote.ShellWord(name))
 	}
 	words = append(words, flags...)
 	words = append(words, s.connectionWords()...)
 	if looksLikeFlag {
-		words = append(words, "--", display.ShellWord(name))
+		words = append(words, "--", quote.ShellWord(name))
 	}
 	return strings.Join(words, " ")
 }
@@ -46,7 +46,7 @@ func (s *Settings) connectionWords() (words []string) {
 			// The shell probably has the variable too, and ps would show the value of a flag.
 		default:
 			for _, value := range values {
-				words = append(words, "-"+f.Name, display.ShellWord(value))
+				words = append(words, "-"+f.Name, quote.ShellWord(value))
 			}
 		}
 	}

@@ -30,10 +30,7 @@ func (s *Settings) LossGuardFlag() cli.Flag {
 }
 
 func parseGuard(text string) (time.Duration, error) {
-	if text == "off" {
-		return 0, nil
-	}
-	d, err := duration.Parse(text)
+	d, err := duration.ParseOrOff(text)
 	if d > redlock.MaxTTL {
 		return 0, fmt.Errorf("is too long: want at most %v", duration.Format(redlock.MaxTTL))
 	}
