@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -145,7 +146,22 @@ func TestAFaultBeforeTheFirstGrantIsInconclusive(t *testing.T) {
 	s := short(harness.Fault{Name: "reset", For: 100 * ms, Nodes: "all"})
 	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
 	assert.Equal(t, harness.Inconclusive, r.Verdict)
-	assert.Equal(t, "reset ended before the first grant, so make it start later or last longer", r.Reason)
+	assert.Equal(t, "no lock was granted until reset had ended, so make it start later", r.Reason)
+}
+
+func TestADelayOfAMajorityIsInconclusiveUntilTheNodeTimeoutIsRaised(t *testing.T) {
+	for _, start := range []time.Duration{0, 100 * ms} {
+		s := withFaults(harness.Fault{Name: "slow", At: start, Nodes: "majority", By: 500 * ms})
+		s.Redlock.NodeTimeout = 50 * ms
+		r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil)})
+		assert.Equal(t, harness.Inconclusive, r.Verdict)
+		assert.Equal(t, 1, strings.Count(r.Reason, "no lock was granted during slow, so raise the node timeout above 500 ms"), r.Reason)
+		assert.NotContains(t, r.Reason, "start later")
+
+		s.Redlock.NodeTimeout = 600 * ms
+		r = simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil)})
+		assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+	}
 }
 
 func TestASingleFaultBetweenTwoHoldsWaitsForTheNextHolder(t *testing.T) {

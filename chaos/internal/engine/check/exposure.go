@@ -51,7 +51,7 @@ func (x *Index) whyHarmless(episodes []*history.Episode, isValidityChecked bool)
 	episodes = slices.DeleteFunc(episodes, func(e *history.Episode) bool { return e.To < x.HoldIntervals[0].From })
 	switch {
 	case len(episodes) == 0:
-		return first.Fault + " ended before the first grant, so make it start later or last longer"
+		return x.whyTooEarly(first)
 	case slices.ContainsFunc(episodes, x.needsNoHold):
 		return ""
 	}
@@ -73,6 +73,43 @@ func (x *Index) whyHarmless(episodes []*history.Episode, isValidityChecked bool)
 		return first.Fault + " never hit the holder, so set clients to holder"
 	}
 	return first.Fault + " never met a held lock, so raise hold or repeat the fault"
+}
+
+// whyTooEarly explains an episode that ended before the first grant.
+func (x *Index) whyTooEarly(e *history.Episode) string {
+	if reason := x.whyTimedOut(e); reason != "" {
+		return reason
+	}
+
+	// If the fault kept the clients from the lock, a longer fault would do so too.
+	if slices.ContainsFunc(x.Calls, func(c history.Call) bool { return c.Meets(e.Span) }) {
+		return "no lock was granted until " + e.Fault + " had ended, so make it start later"
+	}
+	return e.Fault + " ended before the first call, so make it start later or last longer"
+}
+
+// timeoutAdvice returns the first result of whyTimedOut, if there is one.
+func (x *Index) timeoutAdvice() []string {
+	for i := range x.injected {
+		if reason := x.whyTimedOut(&x.injected[i]); reason != "" {
+			return []string{reason}
+		}
+	}
+	return nil
+}
+
+// whyTimedOut returns advice if an episode delayed so many nodes that no lock was granted, and otherwise "".
+// Timeout is zero if the harness does not know the timeout of the lock.
+func (x *Index) whyTimedOut(e *history.Episode) string {
+	isDelay := e.Fault == plan.Slow || e.Fault == plan.LateDeliver
+	leavesQuorum := x.Nodes-e.Size.Targets >= x.Quorum
+	wasGranted := slices.ContainsFunc(x.HoldIntervals, func(h history.HoldInterval) bool {
+		return h.Grant && e.From < h.Asked && h.From < e.To
+	})
+	if !isDelay || leavesQuorum || e.Size.By < x.Timeout || wasGranted {
+		return ""
+	}
+	return fmt.Sprintf("no lock was granted during %s, so raise the node timeout above %s", e.Fault, humanize.Length(e.Size.By))
 }
 
 // needsNoHold reports whether an episode can break a lock that nobody holds.

@@ -72,6 +72,9 @@ func (x *Index) Honesty(floors history.Floors, a Activity, more ...Minimum) []st
 		seen += f.Seen
 	}
 	need(floors.Attempts, x.Attempts, "attempts")
+	if a.Grants < floors.Grants {
+		missing = append(missing, x.timeoutAdvice()...)
+	}
 	need(floors.Grants, a.Grants, "grants")
 	need(floors.Contended, a.Contended, "contended acquire calls")
 	need(floors.Faults, seen, "verified faults")
