@@ -38,6 +38,11 @@ func (x *index) watched() need  { return need{x.Watched, "the backend does not r
 func (x *index) quick() need    { return need{x.Quick, "the network is too slow or unreliable"} }
 func (x *index) reliable() need { return need{x.Reliable, lossy} }
 
+// requestsRecorded is met if the history has the Prolongs and Missing events of every extension.
+func (x *index) requestsRecorded() need {
+	return need{x.Watched && x.Backend != "wire", "the backend does not record requests"}
+}
+
 func (x *index) guardedRestart() need {
 	return need{len(x.starts) > 0, "no node restarted under the restart guard"}
 }

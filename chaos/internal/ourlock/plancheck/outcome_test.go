@@ -15,6 +15,8 @@ import (
 func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) {
 	realTime := func(h *history.Header) { h.Exact = false }
 	stalled := func(h *history.Header) { h.Exact, h.Noise = false, ms(600) }
+	onWire := func(h *history.Header) { h.Watched, h.Backend = true, "wire" }
+	shortTTL := func(h *history.Header) { h.MaxTTL = 3 * h.Timeout }
 	stuck := func(s *story.Story) *story.Story { return s.Healed(300).Asks(300, 3).Ends(5000, 0) }
 	for _, test := range []struct {
 		s      *story.Story
@@ -31,6 +33,10 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 		{quiet().With(realTime), "loss notification", check.Skipped, "^needs simulated time$"},
 		{quiet().With(realTime), "call durations", check.Passed, "^$"},
 		{quiet(), "validity", check.Skipped, "does not record keys"},
+		{quiet().With(realTime), "extension after release", check.Skipped, "^the backend does not record requests$"},
+		{quiet().With(onWire), "extension after release", check.Skipped, "^the backend does not record requests$"},
+		{quiet().With(onWire), "key repair", check.Skipped, "^the backend does not record requests$"},
+		{prompt().With(shortTTL).Asks(0, 1).Calm(9000), "rollback", check.Skipped, "^a key expires before its rollback is due$"},
 		{quiet(), "fencing tokens", check.Skipped, "did not use"},
 		{quiet(), "tickets", check.Skipped, "did not use"},
 		{quiet(), "lost updates", check.Skipped, "^no writes$"},

@@ -15,11 +15,14 @@ import (
 // counted from the last of these events:
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
-//   - the call returned, if the loss guard delayed the attempt and extended its key;
+//   - the call returned, if the loss guard delayed the attempt;
 //   - the call returned or its grace was over, if the attempt won after the outage of a majority, or
 //     after that of a minority while a node had another key;
 //   - the last fault ended that kept this client's deletes from this node;
 //   - the last pause or clock fault of the client ended, which delays the timers of its cleanup.
+//
+// If Header.Quick is set and the client's link to the node has had no fault for Header.Clean, the limit is
+// only three NodeTimeouts. After a fault, a waiter can miss the message that a node has passed it the key.
 //
 // The check needs Header.Watched, Header.Reliable and Header.Prompt, because a SET that arrives
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
@@ -31,13 +34,20 @@ import (
 func Undone(h *history.History) check.Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left check.Findings) {
-	if x.lacks(x.watched(), x.reliable(), need{x.Prompt, lossy}, need{x.Calm >= 0, unfinished}) {
+	prompt := need{x.Prompt, "a request can arrive twice, or after its key has expired"}
+	outlivesLimit := need{x.MaxTTL > leakTimeouts*x.Timeout, "a key expires before its rollback is due"}
+	if x.lacks(x.watched(), x.reliable(), prompt, outlivesLimit, need{x.Calm >= 0, unfinished}) {
 		return check.Findings{}
 	}
 
-	rules := x.cleanupRules()
+	rules, healthyNodes := x.cleanupRules(), x.healthyNodes(x.LateBy+x.Clean)
 	for _, k := range x.Keys() {
 		d, ok := rules.deletionOf(&k)
+		firstDelete := history.Span{From: d.from, To: d.from + leakTimeouts*x.Timeout}
+		if x.Quick && !d.hindered && slices.Contains(healthyNodes(d.client, firstDelete), k.Node) {
+			d.due = firstDelete.To
+		}
+
 		// After Calm the clients shut down, and Hygiene checks what they leave.
 		if ok && k.To > d.due && d.due < x.Calm {
 			left.Add(check.Finding{
@@ -157,24 +167,36 @@ func (x *index) stopsDeletes(fault string) bool {
 	}
 }
 
-// delayedUntil returns, for each token that the loss guard extended during a call, when that call
-// returned. Until then the key is in use, although the client does not hold the lock.
+// delayedUntil returns, for each token whose attempt the loss guard delayed, when its call returned.
+// Until then the key is in use, although the client does not hold the lock. A token counts as delayed
+// if it is on a quorum of nodes, or is extended, without a grant.
 func (x *index) delayedUntil() map[string]time.Duration {
 	if x.LossWindow == 0 {
 		return nil
 	}
+
 	until, granted := map[string]time.Duration{}, map[string]bool{}
+	nodes := map[string][]int{} // by token: the nodes that have stored it
 	for i := range x.Events {
-		switch e := &x.Events[i]; {
+		e, isDelayed := &x.Events[i], false
+		switch {
 		case e.Kind == history.Holds:
 			granted[e.Token] = true
-		case e.Kind == history.Prolongs && e.Text == history.AnExtension && !granted[e.Token]:
-			isOpen := func(c history.Call) bool {
-				return c.Client == e.Client && c.Name == e.Name && c.From <= e.At && e.At <= c.To
-			}
-			if oldest := slices.IndexFunc(x.Calls, isOpen); oldest >= 0 {
-				until[e.Token] = x.Calls[oldest].To
-			}
+		case e.Kind == history.Kept && !slices.Contains(nodes[e.Token], e.Node):
+			nodes[e.Token] = append(nodes[e.Token], e.Node)
+			isDelayed = len(nodes[e.Token]) == x.Quorum
+		case e.Kind == history.Prolongs:
+			isDelayed = e.Text == history.AnExtension
+		}
+		if !isDelayed || granted[e.Token] {
+			continue
+		}
+
+		isOpen := func(c history.Call) bool {
+			return c.Client == e.Client && c.Name == e.Name && c.From <= e.At && e.At <= c.To
+		}
+		if oldest := slices.IndexFunc(x.Calls, isOpen); oldest >= 0 {
+			until[e.Token] = x.Calls[oldest].To
 		}
 	}
 	return until

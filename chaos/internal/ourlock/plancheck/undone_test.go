@@ -62,6 +62,31 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 	}
 }
 
+// NodeTimeout is 50 ms, and Clean is 1.05 s.
+func TestARollbackOnAHealthyLinkTakesThreeNodeTimeoutsAtMost(t *testing.T) {
+	quick := func() *story.Story {
+		return prompt().With(func(h *history.Header) { h.Quick, h.Backend = true, "sim" })
+	}
+	afterFault := func(node, until int) *story.Story {
+		return quick().Fault(0, "drop-reply", node, 0).Heals(until, "drop-reply", node, 0)
+	}
+	for _, test := range []struct {
+		name    string
+		before  *story.Story
+		deleted int // the key is set at 2,000 ms
+		left    int
+	}{
+		{name: "in time", before: quick(), deleted: 2150, left: 0},
+		{name: "late", before: quick(), deleted: 2151, left: 1},
+		{name: "soon after a fault", before: afterFault(1, 1000), deleted: 2151, left: 0},
+		{name: "long after a fault", before: afterFault(1, 900), deleted: 2151, left: 1},
+		{name: "after a fault of another node", before: afterFault(2, 1000), deleted: 2151, left: 1},
+	} {
+		s := test.before.Keeps(2000, 1, 1, "x", 5000).Deletes(test.deleted, 1, "x", "x").Calm(9000)
+		require.Equal(t, test.left, plancheck.Undone(&s.History).Count, "%s: %v", test.name, s)
+	}
+}
+
 func TestOnlyAFaultThatStopsTheDeleteExcusesAnOrphan(t *testing.T) {
 	for _, test := range []struct {
 		name         string
