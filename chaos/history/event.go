@@ -124,7 +124,7 @@ const (
 	// Missing: the node received an extension of Token's key but had no key of that name.
 	Missing Kind = "missing"
 	// Started: the node's server process started. At the true time Until, its uptime on its own
-	// clock reaches Header.MinUptime. It is recorded only if the clients use the restart guard. A
+	// clock can reach Header.MinUptime. It is recorded only if the clients use the restart guard. A
 	// node counts as long-running until its first Started event.
 	Started Kind = "started"
 	// Served: all nodes together have executed Count commands so far.

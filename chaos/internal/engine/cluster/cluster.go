@@ -65,7 +65,7 @@ type Setup struct {
 // restart guard.
 func (s *Setup) RecordStart(node int) {
 	if s.Plan.RestartGuard > 0 {
-		young := time.Duration(float64(s.Plan.MinUptime()) / s.Plan.NodeRate(node))
+		young := time.Duration(float64(s.Plan.MinUptime()) / s.Plan.HighestRateOf(node))
 		s.Log.Add(history.Event{Kind: history.Started, Node: node, Until: s.Log.Now() + young})
 	}
 }
