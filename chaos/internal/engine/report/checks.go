@@ -28,7 +28,7 @@ func (s *Summary) writeChecks(out *bytes.Buffer) {
 		_ = t.WriteText(out)
 		return
 	}
-	fmt.Fprintf(out, "Checks: %s\n", s.checkCounts())
+	fmt.Fprintf(out, "Checks: %s\n", checkCounts(s.Checks))
 	var short []check.Outcome
 	for _, c := range s.Checks {
 		if c.Status == check.Failed || c.Status == check.Inconclusive {
@@ -42,10 +42,10 @@ func (s *Summary) writeChecks(out *bytes.Buffer) {
 }
 
 // checkCounts returns a text such as "1 failed, 12 passed, 20 skipped".
-func (s *Summary) checkCounts() string {
+func checkCounts(checks []check.Outcome) string {
 	var parts []string
 	for _, status := range statuses {
-		if n := len(slices.DeleteFunc(slices.Clone(s.Checks), func(c check.Outcome) bool { return c.Status != status })); n > 0 {
+		if n := len(slices.DeleteFunc(slices.Clone(checks), func(c check.Outcome) bool { return c.Status != status })); n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, status))
 		}
 	}
