@@ -15,11 +15,22 @@ import (
 // evidence returns one sentence with the settings and the result of phase 1a, for a run that has passed.
 // The sentence must make sense to a reader who has not seen the run.
 func evidence(h *history.Header, s *plancheck.Stats) string {
-	setup := fmt.Sprintf("on %s (%s), with a TTL of %s and a node timeout of %s",
-		humanize.Plural(h.Nodes, "node"), report.Servers(h), report.TTLs(h), humanize.Length(h.Timeout))
+	setup := fmt.Sprintf("on %s (%s), with %s", humanize.Plural(h.Nodes, "node"), report.Servers(h), describeSettings(h))
 	exclusion := fmt.Sprintf("none of %s overlapped despite %s", humanize.Plural(s.Grants, "grant"), survivedFaults(h, s))
 	validity := "no validity outlasted its keys, with a smallest margin of " + humanize.Length(s.Margin.Smallest)
 	return fmt.Sprintf("%s, %s, and %s (seed %d)", setup, exclusion, validity, h.Seed)
+}
+
+// describeSettings returns a text such as "a TTL of 30 s and a node timeout of 50 ms". It names the guards that are on.
+func describeSettings(h *history.Header) string {
+	settings := []string{"a TTL of " + report.TTLs(h), "a node timeout of " + humanize.Length(h.Timeout)}
+	if h.RestartGuard > 0 {
+		settings = append(settings, "a restart guard of "+humanize.Length(h.RestartGuard))
+	}
+	if h.LossGuard > 0 {
+		settings = append(settings, "a loss guard of "+humanize.Length(h.LossGuard))
+	}
+	return humanize.Listed(settings)
 }
 
 // maxNamedFaults is the number of kinds of faults that the sentence names.

@@ -29,15 +29,9 @@ func (r *run) keyLife() time.Duration {
 }
 
 // recovery returns how long the run may continue after the faults end. It allows for leftover keys
-// to expire and for go-redis to redial, which it does once per second. With the restart guard, a
-// node that has just restarted must also reach the minimum uptime, which it may report a second too
-// low.
+// to expire, for go-redis to redial, which it does once per second, and for both guards.
 func (r *run) recovery() time.Duration {
-	d := r.keyLife() + time.Second + r.bound() + r.Plan.LossWindow()
-	if r.Plan.RestartGuard > 0 {
-		d += r.Plan.MinUptime() + time.Second
-	}
-	return d
+	return r.keyLife() + time.Second + r.bound() + r.Plan.LossWindow() + r.Plan.WarmUp()
 }
 
 // healedLimit returns how long the run may take after the faults to reach its minimum activity.
