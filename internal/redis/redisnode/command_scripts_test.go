@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
@@ -87,6 +88,19 @@ func TestExhaustedFenceCounterLeavesTheKeyUnset(t *testing.T) {
 			assert.Equal(t, []string{"fences"}, f.server.Keys())
 		}
 	})
+}
+
+func TestFencingCountersDoNotExpire(t *testing.T) {
+	for _, op := range []node.Op{node.OpAcquire, node.OpSwap} {
+		withConnectedNode(t, func(t *testing.T, f *fixture) {
+			set := node.Command{Op: op, Key: "job", Value: "ours", TTL: ttl, Fences: "fences", Fence: 1}
+			first := requireVote(t, node.VoteYes, f.send(set))
+
+			time.Sleep(2 * ttl)
+			second := requireVote(t, node.VoteYes, f.send(set))
+			assert.Greater(t, second.Fence, first.Fence, "after %v", op)
+		})
+	}
 }
 
 // A waiter queues with a short TTL, swaps the granted value, and may then extend the lock. If the
