@@ -213,8 +213,6 @@ func TestAScenarioCanRequireBoth(t *testing.T) {
 	assert.Equal(t, []string{"availability", "retention"}, []string{r.Checks[6].Name, r.Checks[7].Name})
 }
 
-// This test and the next look only at the required check, so that only this check can kill their
-// mutants.
 func TestOurClientIsAvailable(t *testing.T) {
 	s := shipped(t, "minority-down")
 	s.Hold = plan.Span{Min: time.Second, Max: time.Second} // fewer commands, to save CPU

@@ -10,16 +10,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
+// missedInARow is the number of consecutive grants without a node that causes a finding.
+const missedInARow = 3
+
 // Absences finds healthy nodes that a client has stopped using: three consecutive grants did not
 // set a key on the node, although no other key blocked it. A client retries a slow node within one
 // second, so the check applies only after a second without faults. It needs Header.Watched and
 // Header.Quick.
-func Absences(h *history.History) check.Findings { return newIndex(h).absences() }
-
-// missedInARow is the number of consecutive grants without a node that causes a finding.
-const missedInARow = 3
-
-func (x *index) absences() (wrong check.Findings) {
+func (x *Checker) Absences() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.watched(), x.quick(), need{x.Class != history.OutOfModel, "the plan breaks an assumption"}) {
 		return check.Findings{}
 	}
@@ -57,7 +55,7 @@ func (x *index) absences() (wrong check.Findings) {
 	return wrong
 }
 
-func (x *index) keysByPlace() overlays[place] {
+func (x *Checker) keysByPlace() overlays[place] {
 	by := overlays[place]{}
 	for _, k := range x.Keys() {
 		by.add(place{k.Node, k.Name}, k.Span)
@@ -68,7 +66,7 @@ func (x *index) keysByPlace() overlays[place] {
 
 // reusedNodes counts how often a client set a key on a node after a fault of that node had ended.
 // It counts at most one key per fault, and ignores instantaneous faults.
-func (x *index) reusedNodes() (count int) {
+func (x *Checker) reusedNodes() (count int) {
 	away := map[int]time.Duration{} // when the last fault ended, for nodes not used since then
 	next := 0
 	byEnd := slices.Clone(x.Faults)

@@ -16,7 +16,7 @@ const slowRedial = 500 * time.Millisecond
 
 // away returns the periods in which the client may count a node as away. Each lasts until the client, if it
 // is waiting for a lock, must have seen the node come back.
-func (x *index) away(client int) []history.Episode {
+func (x *Checker) away(client int) []history.Episode {
 	faults := slices.DeleteFunc(slices.Clone(x.Faults), func(e history.Episode) bool { return e.Node == 0 })
 	own := slices.DeleteFunc(slices.Clone(faults), func(e history.Episode) bool { return e.Client != 0 && e.Client != client })
 
@@ -41,7 +41,7 @@ func isLoading(e *history.Episode) bool {
 
 // seenBack returns when a waiting client must have had an answer without an error from the node of e. The
 // client's faults are sorted by their start.
-func (x *index) seenBack(e *history.Episode, faults []history.Episode) time.Duration {
+func (x *Checker) seenBack(e *history.Episode, faults []history.Episode) time.Duration {
 	pause := reconnectSpacing
 	if isLoading(e) {
 		// No connection has ended, so without a quorum only the waiter's next attempt asks the node.
@@ -60,7 +60,7 @@ func (x *index) seenBack(e *history.Episode, faults []history.Episode) time.Dura
 }
 
 // failsRequests reports whether a request may get an error, or no answer in time, because of e.
-func (x *index) failsRequests(e *history.Episode) bool {
+func (x *Checker) failsRequests(e *history.Episode) bool {
 	switch e.Fault {
 	case plan.Slow, plan.LateDeliver:
 		return e.Size.By >= x.Timeout
@@ -73,7 +73,7 @@ func (x *index) failsRequests(e *history.Episode) bool {
 
 // longSilences returns the periods in which a new connection to a node may have been waiting for its first
 // answer for more than slowRedial, because of one of the faults or of several in a row.
-func (x *index) longSilences(faults []history.Episode) (long []history.Episode) {
+func (x *Checker) longSilences(faults []history.Episode) (long []history.Episode) {
 	silences := map[int][]history.Span{} // by node
 	for i := range faults {
 		if s, ok := x.silence(&faults[i]); ok {
@@ -93,7 +93,7 @@ func (x *index) longSilences(faults []history.Episode) (long []history.Episode) 
 }
 
 // silence returns the time for which e can keep a new connection without an answer, or false if it cannot.
-func (x *index) silence(e *history.Episode) (history.Span, bool) {
+func (x *Checker) silence(e *history.Episode) (history.Span, bool) {
 	switch e.Fault {
 	case plan.Pause, plan.HoldUp: // the answer comes as soon as the fault ends
 		return e.Span, true

@@ -99,10 +99,9 @@ func BenchmarkChecks(b *testing.B) {
 		{"Intervals", func() { h.Intervals() }},
 		{"Overlaps", func() { check.NewIndex(h).Overlaps() }},
 		{"Store", func() { check.NewIndex(h).Store() }},
-		{"Liveness", func() { plancheck.Liveness(h) }},
-		{"Skip", func() { plancheck.Skip(h) }},
-		{"Hygiene", func() { plancheck.Hygiene(h) }},
-		{"Honesty", func() { plancheck.Honesty(h, history.Floors{}) }},
+		{"Liveness", func() { plancheck.NewChecker(h).Liveness() }},
+		{"Skip", func() { plancheck.NewChecker(h).Skip() }},
+		{"Hygiene", func() { plancheck.NewChecker(h).Hygiene() }},
 		{"GrantRate", func() { plancheck.GrantRate(h) }},
 	} {
 		b.Run(c.name, func(b *testing.B) {

@@ -14,7 +14,7 @@ type claims struct {
 	held         map[int]history.Spans // hold intervals, each until its keys must have expired
 	own          map[int]history.Spans // like held, but ending when Release returned, if it did
 	asked        overlays[int]         // acquire calls
-	staleKeysEnd map[int]time.Duration // see index.staleKeysEnd
+	staleKeysEnd map[int]time.Duration // see Checker.staleKeysEnd
 	all          []history.Span        // the claims of all clients together
 }
 
@@ -36,7 +36,7 @@ func (m *claims) otherHad(client int, s history.Span) bool {
 }
 
 // mayBeOwnHolder reports whether call i could correctly name its own client as the lock's holder.
-func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool {
+func (m *claims) mayBeOwnHolder(x *Checker, i int, nodeFaults history.Spans) bool {
 	c := &x.Calls[i]
 	s := c.Span
 	if m.asked[c.Client].Count(s) > 1 { // the count includes call i itself
@@ -93,7 +93,7 @@ func (b byClient) union() map[int]history.Spans {
 
 // claims computes the claims to the lock n. The parameter kept holds the lifetimes of the lock's
 // keys.
-func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
+func (x *Checker) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
 	m := &claims{asked: overlays[int]{}}
 	of, keys, held, own := byClient{}, byClient{}, byClient{}, byClient{}
 	m.staleKeysEnd = x.staleKeysEnd(n, nodeFaults)
@@ -139,7 +139,7 @@ func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient)
 // staleKeysEnd returns, for each call, the time until which nodes may still have keys from calls
 // that the same client made before it crashed and restarted. The time is -1 if there are no such
 // calls.
-func (x *index) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]time.Duration {
+func (x *Checker) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]time.Duration {
 	type past struct {
 		incarnation     int
 		earlier, latest time.Duration // last key expiry of earlier incarnations, and of this one
@@ -162,7 +162,7 @@ func (x *index) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]
 }
 
 // keysEnd returns the time until which nodes may keep the keys that a client sent during s.
-func (x *index) keysEnd(s history.Span, nodeFaults history.Spans) time.Duration {
+func (x *Checker) keysEnd(s history.Span, nodeFaults history.Spans) time.Duration {
 	if t, ok := nodeFaults.Last(s); ok {
 		s.To = max(s.To, t.To)
 	}
@@ -171,7 +171,7 @@ func (x *index) keysEnd(s history.Span, nodeFaults history.Spans) time.Duration 
 
 // kept returns the lifetimes of all keys, by lock name and client, or nil if the history has no key
 // events. A lifetime includes the drift allowance, because the node's clock may slow down.
-func (x *index) kept() map[string]byClient {
+func (x *Checker) kept() map[string]byClient {
 	if !x.Watched {
 		return nil
 	}

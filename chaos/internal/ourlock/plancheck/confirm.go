@@ -19,7 +19,7 @@ const (
 	trackAfter = 250 * time.Millisecond
 )
 
-// Confirms finds holders that ignored the restart of a node, or a loss that a running node reports, such as
+// Confirmations finds holders that ignored the restart of a node, or a loss that a running node reports, such as
 // a flush, an eviction or an early expiry. The holder must extend or repair its key there, or the lock must
 // end, within these limits:
 //   - a second and five NodeTimeouts after a restart;
@@ -32,9 +32,7 @@ const (
 // other, but the limit for a restart must have passed since any other fault, because a holder without a
 // connection gets no report. The check needs simulated time, Header.Watched, Header.Quick and
 // Header.Confirms, and Header.Tracks for reported losses.
-func Confirms(h *history.History) check.Findings { return newIndex(h).confirms() }
-
-func (x *index) confirms() (wrong check.Findings) {
+func (x *Checker) Confirmations() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.watched(), x.quick(), need{x.Confirms, earlierRelease}) {
 		return check.Findings{}
 	}
@@ -59,11 +57,11 @@ type doubt struct {
 }
 
 // reconnectLimit is how long a holder may take to confirm its lock on a node that is back.
-func (x *index) reconnectLimit() time.Duration {
+func (x *Checker) reconnectLimit() time.Duration {
 	return x.withDrift(maxConfirmPause + confirmRounds*x.Timeout)
 }
 
-func (x *index) restartDoubts() (doubts []doubt) {
+func (x *Checker) restartDoubts() (doubts []doubt) {
 	isCalm := x.calm(0)
 	for _, restart := range x.restarts() {
 		back := history.Span{From: restart.To, To: restart.To + x.reconnectLimit()}
@@ -80,7 +78,7 @@ func (x *index) restartDoubts() (doubts []doubt) {
 	return doubts
 }
 
-func (x *index) lossDoubts() (doubts []doubt) {
+func (x *Checker) lossDoubts() (doubts []doubt) {
 	if !x.Tracks {
 		return nil
 	}
@@ -99,7 +97,7 @@ func (x *index) lossDoubts() (doubts []doubt) {
 }
 
 // getsReports reports whether the client was running, and connected to all nodes, throughout s.
-func (x *index) getsReports(client int, s history.Span) bool {
+func (x *Checker) getsReports(client int, s history.Span) bool {
 	s.From -= x.reconnectLimit()
 	return !slices.ContainsFunc(x.Faults, func(e history.Episode) bool {
 		return (e.Client == 0 || e.Client == client) && !onlyLosesKeys(e.Fault) && e.Meets(s)
@@ -113,7 +111,7 @@ func onlyLosesKeys(fault string) bool {
 }
 
 // restarts returns the faults during which a node's server was not running.
-func (x *index) restarts() []history.Episode {
+func (x *Checker) restarts() []history.Episode {
 	return slices.DeleteFunc(slices.Clone(x.Faults), func(e history.Episode) bool { return !isRestart(e.Fault) })
 }
 
@@ -123,7 +121,7 @@ func isRestart(fault string) bool {
 
 // isConfirmed reports whether the node extended or set the key of b during s, or had another key when
 // the holder asked it to.
-func (x *index) isConfirmed(b *history.HoldInterval, node int, s history.Span) bool {
+func (x *Checker) isConfirmed(b *history.HoldInterval, node int, s history.Span) bool {
 	var asked []history.Span
 	if x.Backend == "wire" { // it does not record requests, so they may have arrived at any time
 		asked = append(asked, s)

@@ -42,7 +42,7 @@ func TestAHolderConfirmsItsLockOnANodeThatIsBack(t *testing.T) {
 		{story: "an earlier release", s: restarted().With(withoutRules)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Confirms(&test.s.InOrder().History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.InOrder().History).Confirmations().Count, "%v", test.s)
 		})
 	}
 }
@@ -78,7 +78,7 @@ func TestAHolderConfirmsItsLockAfterAReportedLoss(t *testing.T) {
 		{story: "an earlier release", s: flushed().With(func(h *history.Header) { h.Tracks = false })},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Confirms(&test.s.InOrder().History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.InOrder().History).Confirmations().Count, "%v", test.s)
 		})
 	}
 }

@@ -13,9 +13,7 @@ const knownAfter = time.Second
 
 // Costs reports a finding if the nodes received more than Header.MaxCost commands per node and
 // grant. It counts the commands from one second into the run until the faults ended.
-func Costs(h *history.History) check.Findings { return newIndex(h).costs() }
-
-func (x *index) costs() (wrong check.Findings) {
+func (x *Checker) Costs() (wrong check.Findings) {
 	var first, last *history.Event
 	for i := range x.Events {
 		if e := &x.Events[i]; e.Kind == history.Served && e.At >= knownAfter && (x.Healed < 0 || e.At <= x.Healed) {

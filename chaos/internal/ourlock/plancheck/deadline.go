@@ -11,6 +11,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
+// deadlineRounding allows for the rounding in conversions between clock rates.
+const deadlineRounding = time.Microsecond
+
 // Deadlines finds locks whose deadline, as reported by Lock.Remaining, is later than the expiry of
 // their key on a quorum of nodes. Such a lock permits a second holder, whether or not another
 // client acquires it during the run.
@@ -22,12 +25,7 @@ import (
 //
 // In real time, the history has Executed events instead of the keys. The check then assumes that every
 // write set its key at the time of the reply, so a stall cannot cause a false finding.
-func Deadlines(h *history.History) check.Findings { return newIndex(h).deadlines(&check.Margin{}) }
-
-// deadlineRounding allows for the rounding in conversions between clock rates.
-const deadlineRounding = time.Microsecond
-
-func (x *index) deadlines(margin *check.Margin) (wrong check.Findings) {
+func (x *Checker) Deadlines(margin *check.Margin) (wrong check.Findings) {
 	if !x.has(history.Executed, "").met && x.lacks(x.exact(), x.watched()) {
 		return check.Findings{}
 	}
@@ -66,7 +64,7 @@ func (x *index) deadlines(margin *check.Margin) (wrong check.Findings) {
 
 // isHeld reports whether the client still relies on the deadline of the holds event at the time of
 // the event e.
-func (x *index) isHeld(holds, e *history.Event) bool {
+func (x *Checker) isHeld(holds, e *history.Event) bool {
 	if e == holds {
 		return holds.Until > e.At
 	}

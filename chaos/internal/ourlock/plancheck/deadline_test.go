@@ -54,7 +54,7 @@ func TestADeadlineMustNotBeLaterThanTheExpiryOnAQuorum(t *testing.T) {
 		{"real time", 0, grantedUntil(990).With(func(h *history.Header) { h.Exact = false })},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			found := plancheck.Deadlines(&test.s.Ends(3000, 0).History)
+			found := plancheck.NewChecker(&test.s.Ends(3000, 0).History).Deadlines(&check.Margin{})
 			require.Equal(t, test.wrong, found.Count, "%v", test.s)
 			for _, f := range found.List {
 				require.Equal(t, plancheck.CheckDeadline, f.Check)
@@ -77,6 +77,6 @@ func TestInRealTimeADeadlineIsComparedWithTheWritesThatAQuorumAnswered(t *testin
 	judged := plancheck.Judge(executedUntil(990, 2000, 1000, 993, 500), history.Floors{})
 	require.Contains(t, judged.Checks, check.Outcome{Name: "validity", Status: check.Passed, Detail: "the smallest margin in 1 claim was 3 ms"})
 
-	require.Equal(t, 1, plancheck.Deadlines(executedUntil(990, 2000, 1000, 989)).Count, "the third key expires too early")
-	require.Equal(t, 1, plancheck.Deadlines(executedUntil(990, 1000, 1000)).Count, "only a minority has answered")
+	require.Equal(t, 1, plancheck.NewChecker(executedUntil(990, 2000, 1000, 989)).Deadlines(&check.Margin{}).Count, "the third key expires too early")
+	require.Equal(t, 1, plancheck.NewChecker(executedUntil(990, 1000, 1000)).Deadlines(&check.Margin{}).Count, "only a minority has answered")
 }

@@ -11,7 +11,7 @@ import (
 // bareGrants finds grants that the loss guard should have delayed because they had too few extra
 // votes beyond a quorum. It reports them even if no other client held the lock. It also counts the
 // correctly delayed grants in s.
-func (x *index) bareGrants(s *Stats) (early check.Findings) {
+func (x *Checker) bareGrants(s *Stats) (early check.Findings) {
 	if x.lacks(need{x.LossWindow > 0, unused}, x.exact(), x.watched()) {
 		return check.Findings{}
 	}
@@ -51,7 +51,7 @@ func (x *index) bareGrants(s *Stats) (early check.Findings) {
 
 // maxDelay returns how long the loss guard may delay an attempt of the call c: the loss window,
 // plus one TTL during which the attempt may retry its last extension.
-func (x *index) maxDelay(c *history.Call) time.Duration {
+func (x *Checker) maxDelay(c *history.Call) time.Duration {
 	if x.LossWindow == 0 {
 		return 0
 	}
@@ -60,6 +60,6 @@ func (x *index) maxDelay(c *history.Call) time.Duration {
 
 // isStepping reports whether the node's clock is being stepped at the given time. It always returns
 // false without the loss guard.
-func (x *index) isStepping(node int, at time.Duration) bool {
+func (x *Checker) isStepping(node int, at time.Duration) bool {
 	return x.HasMaskedStep(node, history.Span{From: at, To: at})
 }

@@ -56,13 +56,13 @@ func TestOnlyResumeMayStayDelayedAfterItsContextEnds(t *testing.T) {
 		s := lossGuarded().Tries(0, 1)
 		s.Events[0].Ticket, s.Events[0].Until = test.ticket, ms(10)
 		s.RetryMax = ms(500)
-		assert.Equal(t, test.wrong, plancheck.Durations(&s.Holds(test.returned, 1, "a", 3000).History).Count, name)
+		assert.Equal(t, test.wrong, plancheck.NewChecker(&s.Holds(test.returned, 1, "a", 3000).History).Durations().Count, name)
 	}
 }
 
 func TestGrantsAfterTheFaultsDoNotCountAsGrantsDuringThem(t *testing.T) {
 	s := story.New().Fault(0, plan.Kill, 1, 0).Holds(10, 1, "a", 20).Healed(30).Holds(40, 1, "b", 50)
-	assert.Equal(t, []string{"too few grants during faults (1, need 2)"}, plancheck.Honesty(&s.History, history.Floors{DuringFaults: 2}))
+	assert.Equal(t, []string{"too few grants during faults (1, need 2)"}, plancheck.Judge(&s.History, history.Floors{DuringFaults: 2}).Missing)
 }
 
 func TestAReleaseMustReportAMaskedLossUnlessTheLockExpiresMeanwhile(t *testing.T) {
@@ -70,6 +70,6 @@ func TestAReleaseMustReportAMaskedLossUnlessTheLockExpiresMeanwhile(t *testing.T
 		s := lossGuarded().Asks(0, 1).Votes(1, 1, 2, 3).Holds(10, 1, "a", 900)
 		s.Fault(500, plan.Flush, 3, 0).Keeps(500, 3, 1, "a", 500).Heals(500, plan.Flush, 3, 0)
 		s.Releases(895, 1, "a").Released(returned, history.OK, 895).Reliable = true
-		assert.Equal(t, wrong, plancheck.FalseResults(&s.History).Count, returned)
+		assert.Equal(t, wrong, plancheck.NewChecker(&s.History).FalseResults().Count, returned)
 	}
 }

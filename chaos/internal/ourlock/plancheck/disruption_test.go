@@ -48,35 +48,36 @@ func TestAClientFaultExemptsOnlyWhatItCanAffect(t *testing.T) {
 			Then(7110, history.Event{Kind: history.TicketReleased, Client: 1, Ticket: "a"})
 	}
 	selfRefusal := func() *story.Story { return released().Tries(7200, 1).Fails(7210, 1, history.IsHeld, 1) }
-	refusals := func(h *history.History) check.Findings { return plancheck.Skip(h).Wrong }
+	refusals := func(x *plancheck.Checker) check.Findings { return x.Skip().Wrong }
 
 	for _, test := range []struct {
 		name             string
-		check            func(*history.History) check.Findings
+		check            func(*plancheck.Checker) check.Findings
 		history          func() *story.Story
 		fault            func(s *story.Story, at, client int) *story.Story
 		exempt, reported []int // start times of the fault
 	}{
-		{"no loss notification, pause", plancheck.Losses, held, pause, []int{6900, 7500}, []int{5999, 7501}},
-		{"no loss notification, clock rate", plancheck.Losses, held, rate, []int{6900}, []int{5999, 7501}},
-		{"earlier expiry, clock step", plancheck.Losses, shortened, step, []int{7100}, []int{6999, 7201}},
-		{"no renewal, pause", plancheck.Renewals, notRenewed, pause, []int{6440}, []int{5999, 7451}},
-		{"no renewal, crash", plancheck.Renewals, notRenewed, crash, nil, []int{6999, 7451}},
-		{"renewal beyond the limit, clock step", plancheck.Renewals, overLimit, step, []int{7100}, []int{6999, 7101}},
-		{"held after expiry, clock step", plancheck.Looks, lateCheck, step, []int{7005, 7550}, []int{6999, 7601}},
-		{"held after expiry, clock rate", plancheck.Looks, lateCheck, rate, []int{6900}, []int{5999, 7601}},
-		{"held after expiry, pause", plancheck.Looks, lateCheck, pause, nil, []int{6590}},
-		{"released after expiry, clock step", plancheck.FalseResults, lateRelease, step, []int{7100}, []int{6999, 7611}},
-		{"false loss, clock step", plancheck.FalseLosses, falseLoss, step, []int{7050}, []int{6999, 7111}},
-		{"key of a failed attempt, crash", plancheck.Undone, orphan, crash, []int{4000, 8100}, []int{3900, 8101}},
-		{"key of a failed attempt, pause", plancheck.Undone, orphan, pause, []int{8000}, []int{7500, 8101}},
-		{"key of a released lock, crash", plancheck.Undone, released, crash, []int{7111, 8210}, []int{6999, 8211}},
-		{"key of a ticket, crash", plancheck.Undone, ticket, crash, []int{7111, 8210}, []int{7060, 8211}},
+		{"no loss notification, pause", (*plancheck.Checker).Losses, held, pause, []int{6900, 7500}, []int{5999, 7501}},
+		{"no loss notification, clock rate", (*plancheck.Checker).Losses, held, rate, []int{6900}, []int{5999, 7501}},
+		{"earlier expiry, clock step", (*plancheck.Checker).Losses, shortened, step, []int{7100}, []int{6999, 7201}},
+		{"no renewal, pause", (*plancheck.Checker).Renewals, notRenewed, pause, []int{6440}, []int{5999, 7451}},
+		{"no renewal, crash", (*plancheck.Checker).Renewals, notRenewed, crash, nil, []int{6999, 7451}},
+		{"renewal beyond the limit, clock step", (*plancheck.Checker).Renewals, overLimit, step, []int{7100}, []int{6999, 7101}},
+		{"held after expiry, clock step", (*plancheck.Checker).Looks, lateCheck, step, []int{7005, 7550}, []int{6999, 7601}},
+		{"held after expiry, clock rate", (*plancheck.Checker).Looks, lateCheck, rate, []int{6900}, []int{5999, 7601}},
+		{"held after expiry, pause", (*plancheck.Checker).Looks, lateCheck, pause, nil, []int{6590}},
+		{"released after expiry, clock step", (*plancheck.Checker).FalseResults, lateRelease, step, []int{7100}, []int{6999, 7611}},
+		{"false loss, clock step", (*plancheck.Checker).FalseLosses, falseLoss, step, []int{7050}, []int{6999, 7111}},
+		{"key of a failed attempt, crash", (*plancheck.Checker).Undone, orphan, crash, []int{4000, 8100}, []int{3900, 8101}},
+		{"key of a failed attempt, pause", (*plancheck.Checker).Undone, orphan, pause, []int{8000}, []int{7500, 8101}},
+		{"key of a released lock, crash", (*plancheck.Checker).Undone, released, crash, []int{7111, 8210}, []int{6999, 8211}},
+		{"key of a ticket, crash", (*plancheck.Checker).Undone, ticket, crash, []int{7111, 8210}, []int{7060, 8211}},
 		{"refused by its own key, crash", refusals, selfRefusal, crash, []int{7150}, []int{1000, 7211}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			findings := func(at, client int) int {
-				return test.check(&test.fault(test.history(), at, client).Calm(20000).InOrder().History).Count
+				s := test.fault(test.history(), at, client).Calm(20000).InOrder()
+				return test.check(plancheck.NewChecker(&s.History)).Count
 			}
 			for _, at := range test.exempt {
 				require.Zero(t, findings(at, 1), "fault at %d ms", at)

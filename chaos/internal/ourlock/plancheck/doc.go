@@ -8,26 +8,28 @@
 //
 // # Checks
 //
-// The comment of each function states its limits and exemptions. Many checks need simulated time,
+// The comment of each check states its limits and exemptions. Many checks need simulated time,
 // or a feature that the workload does not use. Report.Checks lists them as skipped, with the
 // reason.
 //
-//   - Mutual exclusion: [check.Index.Overlaps], [Revivals], [check.Index.Store], [Deadlines] and
-//     [YoungVotes].
+//   - Mutual exclusion: [check.Index.Overlaps], [Checker.RevivedLocks], [check.Index.Store],
+//     [Checker.Deadlines] and [Checker.YoungVotes].
 //   - The loss guard: with N nodes and a quorum of Q, a grant needs N - Q + 2 nodes, or a quorum
 //     that kept the key for Header.MinDelay. Only Judge runs this check.
 //   - Fencing tokens: [check.Index.Fences].
-//   - Results of calls: [Looks], [FalseResults], [FalseLosses], [Outages] and [Skip].
+//   - Results of calls: [Checker.Looks], [Checker.FalseResults], [Checker.FalseLosses],
+//     [Checker.Outages] and [Checker.Skip].
 //   - Errors at a deadline: an acquisition that runs out of time reports an outage that its client
 //     knows of. After six NodeTimeouts on a healthy quorum its error has a class, which is not "split"
 //     if the lock was held throughout. Only Judge runs this check.
-//   - Progress: [Liveness], [Resume], [Durations] and [GrantRate]. Selected plans check that a
-//     failed minority costs at most 20% of the throughput; see [MaxCost].
-//   - Keep-alive and repair: [Losses], [Renewals], [Upkeeps], [Heals], [Confirms] and [Absences].
-//   - Waiting: [Idle], [Order], [Graces] and [Costs].
-//   - Cleanup: [Hygiene], [Undone], [Prolonged] and [Leaks].
-//   - Transfers and lock sets: [Tickets], [Sets] and [Deadlocks].
-//   - Enough activity for a conclusive run: [Honesty].
+//   - Progress: [Checker.Liveness], [Checker.Resume], [Checker.Durations] and [GrantRate].
+//     Selected plans check that a failed minority costs at most 20% of the throughput; see [MaxCost].
+//   - Keep-alive and repair: [Checker.Losses], [Checker.Renewals], [Checker.Upkeeps], [Checker.Heals],
+//     [Checker.Confirmations] and [Checker.Absences].
+//   - Waiting: [Checker.Idle], [Checker.Order], [Checker.Graces] and [Checker.Costs].
+//   - Cleanup: [Checker.Hygiene], [Checker.Undone], [Checker.Prolonged] and [Checker.Leaks].
+//   - Transfers and lock sets: [Checker.Tickets], [Checker.Sets] and [Checker.Deadlocks].
+//   - Enough activity for a conclusive run: [check.Index.Honesty], with the counts of our features.
 //
 // # Limits
 //
@@ -46,7 +48,7 @@
 //     the shortest TTL exceeds six round trips. On the sim backend, whose connections have only one
 //     batch in flight, the factor is 0.45.
 //
-// [Order] counts turns. A turn is a grant and its handoffs within the same client. After a
+// [Checker.Order] counts turns. A turn is a grant and its handoffs within the same client. After a
 // waiter's first NodeTimeout, another client may take two turns before the waiter, plus one turn
 // for each earlier caller of the waiter's own client that gets the lock. During the whole wait, the
 // other client may get 18 grants. If some callers do not queue, turns are not limited, and 18 more

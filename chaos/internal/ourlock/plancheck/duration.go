@@ -37,9 +37,7 @@ const (
 //
 // The check skips calls during which their client had a fault. In real time each call may take 4 s
 // longer.
-func Durations(h *history.History) check.Findings { return newIndex(h).durations() }
-
-func (x *index) durations() (wrong check.Findings) {
+func (x *Checker) Durations() (wrong check.Findings) {
 	isCalm := x.calm(redial + 2*x.Timeout)
 	_, faultsOf := x.clientFaults()
 	releaseLimit := x.releaseLimits()
@@ -107,7 +105,7 @@ func (x *index) durations() (wrong check.Findings) {
 
 // releaseLimits returns a function that computes the time limit of a Released event,
 // excluding the wait for connections.
-func (x *index) releaseLimits() func(*history.Event) time.Duration {
+func (x *Checker) releaseLimits() func(*history.Event) time.Duration {
 	senders := map[history.Holding][]*history.Event{} // each lock's grant and extensions
 	flushed := x.End + 1
 	isAcquiring, isCleaning := x.acquiring(), x.cleaning()
@@ -149,7 +147,7 @@ func (x *index) releaseLimits() func(*history.Event) time.Duration {
 
 // acquiring returns a function that reports whether the client of a Released event was acquiring
 // the same name during s. Calls that were granted before the release do not count.
-func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
+func (x *Checker) acquiring() func(release *history.Event, s history.Span) bool {
 	type key struct {
 		client  int
 		name    string
@@ -170,7 +168,7 @@ func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
 // cleaning returns a function that reports whether the client of a Released event may have been repeating a
 // delete of the same name. A SET that has timed out during a node's fault may still arrive, so the client
 // repeats its delete for up to two TTLs.
-func (x *index) cleaning() func(release *history.Event) bool {
+func (x *Checker) cleaning() func(release *history.Event) bool {
 	type key struct {
 		client int
 		name   string
@@ -190,7 +188,7 @@ func (x *index) cleaning() func(release *history.Event) bool {
 
 // allowed returns the time limit to enforce for an operation that the library promises within
 // limit.
-func (x *index) allowed(limit time.Duration) time.Duration {
+func (x *Checker) allowed(limit time.Duration) time.Duration {
 	if x.Exact {
 		return x.withDrift(limit) + time.Millisecond
 	}

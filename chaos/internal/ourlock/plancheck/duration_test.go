@@ -86,11 +86,11 @@ func TestHowLongCallsMayTake(t *testing.T) {
 		{"a release that retries on healthy nodes", 1, 0, release(keptBy(5), 200, 260).With(retries).With(quick)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.exact, plancheck.Durations(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.exact, plancheck.NewChecker(&test.s.History).Durations().Count, "%v", test.s)
 			test.s.Exact = false
-			require.Equal(t, test.real, plancheck.Durations(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.real, plancheck.NewChecker(&test.s.History).Durations().Count, "%v", test.s)
 			test.s.Noise = ms(1000)
-			require.Equal(t, test.real, plancheck.Durations(&test.s.History).Count, "a stall does not extend the limit")
+			require.Equal(t, test.real, plancheck.NewChecker(&test.s.History).Durations().Count, "a stall does not extend the limit")
 		})
 	}
 }

@@ -8,8 +8,8 @@ import (
 
 // ends records, for each granted lock, the time by which it had certainly ended.
 type ends struct {
-	of    map[history.Holding]*ending
-	index *index
+	of      map[history.Holding]*ending
+	checker *Checker
 }
 
 type ending struct {
@@ -20,8 +20,8 @@ type ending struct {
 	crashed  bool          // the client crashed as the holder, so an extension may be unrecorded
 }
 
-func (x *index) ends() *ends {
-	k := &ends{of: map[history.Holding]*ending{}, index: x}
+func (x *Checker) findEnds() *ends {
+	k := &ends{of: map[history.Holding]*ending{}, checker: x}
 	open := map[int][]*ending{}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -69,7 +69,7 @@ func (k *ends) firstRelease(e *history.Event) time.Duration {
 // it held the lock, or had a clock fault between the acquire call and e.
 func (k *ends) known(e *history.Event) *ending {
 	own := k.of[history.Holding{Client: e.Client, Token: e.Token}]
-	if own == nil || own.crashed || k.index.disrupted.clock[e.Client].Meet(k.index.sinceAcquire(e)) {
+	if own == nil || own.crashed || k.checker.disrupted.clock[e.Client].Meet(k.checker.sinceAcquire(e)) {
 		return nil
 	}
 	return own

@@ -25,9 +25,7 @@ const (
 // holder or the outage. The call must have overlapped one hold for the four NodeTimeouts before the
 // outage, the outage must last 500 ms and a NodeTimeout, and no fault other than a restart may be active
 // from a second before. The check needs simulated time and Header.Quick.
-func Graces(h *history.History) check.Findings { return newIndex(h).graces() }
-
-func (x *index) graces() (wrong check.Findings) {
+func (x *Checker) Graces() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.quick(), need{x.MinGrace > 0, earlierRelease}) {
 		return check.Findings{}
 	}
@@ -53,7 +51,7 @@ func (x *index) graces() (wrong check.Findings) {
 }
 
 // evidentOutages returns the outages of a majority in which every waiting client has failed to connect.
-func (x *index) evidentOutages() []history.Span {
+func (x *Checker) evidentOutages() []history.Span {
 	return slices.DeleteFunc(x.majorityDown(x.restarts()), func(outage history.Span) bool {
 		around := history.Span{From: outage.From - time.Second, To: outage.To + x.MinGrace}
 		isDisturbed := slices.ContainsFunc(x.Faults, func(e history.Episode) bool { return !isRestart(e.Fault) && e.Meets(around) })
@@ -62,7 +60,7 @@ func (x *index) evidentOutages() []history.Span {
 }
 
 // majorityDown returns the spans during which fewer nodes than a quorum had none of the faults.
-func (x *index) majorityDown(faults []history.Episode) (outages []history.Span) {
+func (x *Checker) majorityDown(faults []history.Episode) (outages []history.Span) {
 	byNode := map[int][]history.Span{}
 	for _, e := range faults {
 		byNode[e.Node] = append(byNode[e.Node], e.Span)
@@ -92,7 +90,7 @@ func (x *index) majorityDown(faults []history.Episode) (outages []history.Span) 
 
 // awaitsHolder reports whether c was waiting for one holder throughout s, with a quorum to ask. A call
 // for a set may have been waiting for another name, and Resume waits for no holder.
-func (x *index) awaitsHolder(c *history.Call, s history.Span) bool {
+func (x *Checker) awaitsHolder(c *history.Call, s history.Span) bool {
 	if !c.IsPlain() || c.From > s.From || !x.waitsForHolders(c) {
 		return false
 	}
@@ -105,14 +103,14 @@ func (x *index) awaitsHolder(c *history.Call, s history.Span) bool {
 }
 
 // waitsForHolders reports whether c is a kind of call that has a grace.
-func (x *index) waitsForHolders(c *history.Call) bool {
+func (x *Checker) waitsForHolders(c *history.Call) bool {
 	return !c.Try && c.Ticket == "" && !x.skipsHeld[c.Number]
 }
 
 // graceEnds returns a function that computes until when a waiter may have kept a key for its grace, or 0.
 // Such a key is in use although its client holds no lock: the waiter has won a quorum, and keeps it so
 // that no other caller starts while the previous holder stops.
-func (x *index) graceEnds() func(*history.Key) time.Duration {
+func (x *Checker) graceEnds() func(*history.Key) time.Duration {
 	if x.MinGrace == 0 {
 		return func(*history.Key) time.Duration { return 0 }
 	}
@@ -144,7 +142,7 @@ func (x *index) graceEnds() func(*history.Key) time.Duration {
 
 // graceEndAfter returns the latest end of the grace after outage, among the waiters that may have set k. It
 // returns 0 if there is no such waiter.
-func (x *index) graceEndAfter(outage history.Span, k *history.Key) (end time.Duration) {
+func (x *Checker) graceEndAfter(outage history.Span, k *history.Key) (end time.Duration) {
 	if k.From < outage.From {
 		return 0
 	}
@@ -160,7 +158,7 @@ func (x *index) graceEndAfter(outage history.Span, k *history.Key) (end time.Dur
 
 // hasRival reports whether a node had another token's key for the same lock within two rounds after k was
 // set. A waiter needs one round to win, and one to look for a displaced holder.
-func (x *index) hasRival(keys []history.Key, k *history.Key) bool {
+func (x *Checker) hasRival(keys []history.Key, k *history.Key) bool {
 	looking := history.Span{From: k.From + 1, To: k.From + 2*x.Timeout}
 	return slices.ContainsFunc(keys, func(other history.Key) bool {
 		return other.Name == k.Name && other.Token != k.Token && other.Meets(looking)
@@ -169,7 +167,7 @@ func (x *index) hasRival(keys []history.Key, k *history.Key) bool {
 
 // recoveries returns a span for each outage of a majority, from its start until the last of its nodes is no
 // longer away.
-func (x *index) recoveries(away []history.Episode) []history.Span {
+func (x *Checker) recoveries(away []history.Episode) []history.Span {
 	// A node that is back counts toward a majority until a holder has had time to repair it.
 	unrepaired := slices.Clone(away)
 	for i := range unrepaired {
@@ -189,7 +187,7 @@ func (x *index) recoveries(away []history.Episode) []history.Span {
 }
 
 // wonQuorum reports whether a quorum of nodes has stored the token's key.
-func (x *index) wonQuorum(token string) bool {
+func (x *Checker) wonQuorum(token string) bool {
 	nodes := map[int]bool{}
 	for _, k := range x.keysByToken()[token] {
 		nodes[k.Node] = true
@@ -199,7 +197,7 @@ func (x *index) wonQuorum(token string) bool {
 
 // maxGrace returns the longest grace of c: the time for a holder to reconnect, and its StopMargin, which
 // has the same length unless the plan sets it.
-func (x *index) maxGrace(c *history.Call) time.Duration {
+func (x *Checker) maxGrace(c *history.Call) time.Duration {
 	reconnect := min(c.TTL/10, time.Second)
 	return x.withDrift(reconnect + max(reconnect, x.Margin))
 }

@@ -36,7 +36,7 @@ func TestAWaiterHoldsBackAfterTheOutageOfAMajority(t *testing.T) {
 		{story: "an earlier release", s: granted(outage().Asks(100, 2), 2010).With(withoutRules)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Graces(&test.s.InOrder().History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.InOrder().History).Graces().Count, "%v", test.s)
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestAWaiterMayKeepItsKeysOnlyForItsGrace(t *testing.T) {
 		{story: "an earlier release", wrong: 3, s: ending(outage().Asks(100, 2), inGrace).With(withoutRules)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Undone(&test.s.InOrder().History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.InOrder().History).Undone().Count, "%v", test.s)
 		})
 	}
 }
@@ -133,7 +133,7 @@ func TestOnlyNodesThatWereAwayExcuseAWaitersKeys(t *testing.T) {
 			}
 			s.Fails(deleted-10, 2, history.IsHeld, 0).Calm(15_000)
 
-			require.Equal(t, test.wrong, plancheck.Undone(&s.InOrder().History).Count, "%v", s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&s.InOrder().History).Undone().Count, "%v", s)
 		})
 	}
 }

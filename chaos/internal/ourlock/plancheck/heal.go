@@ -9,6 +9,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
+// A place identifies a key on a node, either by its token or by its lock name.
+type place struct {
+	node int
+	of   string
+}
+
 // Heals checks how holders repair their key on nodes that have lost it. It finds
 //   - a node that was missing the key during a successful extension and was not repaired; this
 //     applies if Header.Quick is set and no fault is active around that time;
@@ -16,15 +22,7 @@ import (
 //     another holder.
 //
 // Only simulated clusters record requests and missing keys.
-func Heals(h *history.History) check.Findings { return newIndex(h).heals() }
-
-// A place identifies a key on a node, either by its token or by its lock name.
-type place struct {
-	node int
-	of   string
-}
-
-func (x *index) heals() (wrong check.Findings) {
+func (x *Checker) Heals() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.watched()) {
 		return check.Findings{}
 	}
@@ -61,7 +59,7 @@ func (x *index) heals() (wrong check.Findings) {
 // request to that node waits for an earlier batch, that request times out, and the request itself
 // waits for another batch. This can happen twice, first to the extension that finds the key missing
 // and then to the repair.
-func (x *index) earliestExtension(repair, missing *history.Event) time.Duration {
+func (x *Checker) earliestExtension(repair, missing *history.Event) time.Duration {
 	longestWait := 3 * x.Timeout
 	if missing != nil && repair.At-missing.At <= longestWait {
 		return missing.At - longestWait
@@ -81,7 +79,7 @@ func confirmations(kept []*history.Event, since time.Duration) int {
 	return len(nodes)
 }
 
-func (x *index) missedRepairs(healed map[place][]time.Duration, wrong *check.Findings) {
+func (x *Checker) missedRepairs(healed map[place][]time.Duration, wrong *check.Findings) {
 	if !x.Quick {
 		return
 	}

@@ -8,17 +8,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 )
 
-// Honesty returns the reasons why a run is inconclusive, or nil if the run has the minimum activity
+// honesty returns the reasons why a run is inconclusive, or nil if the run has the minimum activity
 // that floors requires. It adds the counts of our client's features to [check.Index.Honesty].
-func Honesty(h *history.History, floors history.Floors) []string {
-	x := newIndex(h)
-	var s Stats
-	x.count(&s)
-	s.Progress = x.liveness()
-	return x.honesty(floors, &s)
-}
-
-func (x *index) honesty(floors history.Floors, s *Stats) []string {
+func (x *Checker) honesty(floors history.Floors, s *Stats) []string {
 	more := []check.Minimum{
 		{What: "recoveries from a holder's crash", Want: floors.Crashes, Got: s.Progress.Judged},
 		{What: "data losses while a lock was held", Want: floors.LossesWhileHeld, Got: s.LossesWhileHeld},
@@ -34,9 +26,9 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 }
 
 // count fills in the activity counts of s.
-func (x *index) count(s *Stats) {
+func (x *Checker) count(s *Stats) {
 	s.Activity = x.Activity()
-	s.Events, s.Names, s.Attempts = len(x.Events), len(x.Locks), len(x.Calls)
+	s.Attempts = len(x.Calls)
 
 	s.Failed = map[string]int{}
 	for i := range x.Calls {
@@ -55,7 +47,7 @@ func (x *index) count(s *Stats) {
 
 // lossesWhileHeld counts the faults that erased a node's keys or stepped its clock while a client
 // held a lock.
-func (x *index) lossesWhileHeld() (count int) {
+func (x *Checker) lossesWhileHeld() (count int) {
 	for i := range x.Faults {
 		e := &x.Faults[i]
 		held := func(b history.HoldInterval) bool { return b.From <= e.From && e.From < b.To }

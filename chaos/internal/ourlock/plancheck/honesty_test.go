@@ -33,5 +33,5 @@ func TestTheMinimumActivityIncludesTheFeaturesOfOurClient(t *testing.T) {
 		"too few keep-alive renewals (1, need 6)",
 		"too few repaired keys (0, need 7)",
 		"too few nodes reused after a fault (0, need 8)",
-	}, plancheck.Honesty(&s.History, floors))
+	}, plancheck.Judge(&s.History, floors).Missing)
 }

@@ -29,9 +29,7 @@ type LeakedKeys struct {
 //     because a duplicated request may queue for the lock again and set its key much later. The
 //     last fault and the last crash must also be more than one TTL before Calm. The keys of an
 //     unused ticket, or of a lock that was lost and never released, may stay until they expire.
-func Hygiene(h *history.History) LeakedKeys { return newIndex(h).hygiene() }
-
-func (x *index) hygiene() LeakedKeys {
+func (x *Checker) Hygiene() LeakedKeys {
 	var d LeakedKeys
 	limit, strict := x.orphanLimit()
 	heldUntil := map[string]time.Duration{} // the end of each token's last hold interval
@@ -88,7 +86,7 @@ func (x *index) hygiene() LeakedKeys {
 
 // orphanLimit returns the time after which no orphaned key may exist, and whether the limit applies
 // even if the node set the key later.
-func (x *index) orphanLimit() (at time.Duration, strict bool) {
+func (x *Checker) orphanLimit() (at time.Duration, strict bool) {
 	expired := x.lease() + 1 // a key may still be found at the instant of its expiry
 	lastFault := max(x.LastFault(), x.lastCrash())
 	if x.Reliable && x.Prompt && lastFault+x.lease() < x.Calm {
@@ -117,9 +115,7 @@ func keyFinding(name string, e *history.Event, text string) check.Finding {
 // Prolonged finds keys that a client extended or repaired after it had called Release, when it may
 // only delete them. Detach waits for outstanding requests, so the same applies once it has
 // returned. Only simulated clusters record requests.
-func Prolonged(h *history.History) check.Findings { return newIndex(h).prolonged() }
-
-func (x *index) prolonged() (wrong check.Findings) {
+func (x *Checker) Prolonged() (wrong check.Findings) {
 	released := map[history.Holding]bool{}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -136,7 +132,7 @@ func (x *index) prolonged() (wrong check.Findings) {
 
 // lastCrash returns the time of the last client crash. A crashed client's keys stay until they
 // expire.
-func (x *index) lastCrash() (last time.Duration) {
+func (x *Checker) lastCrash() (last time.Duration) {
 	for i := range x.Events {
 		if x.Events[i].Kind == history.Crash {
 			last = x.Events[i].At

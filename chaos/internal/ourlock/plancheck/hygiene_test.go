@@ -43,7 +43,7 @@ func TestAKeyFoundAfterItsCleanupLimitIsAnOrphan(t *testing.T) {
 		{"a crash shortly before", 0, 1, prompt().Crashes(5000, 1).Calm(9000).Finds(10050, 1, "x", 11000)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			d := plancheck.Hygiene(&test.s.History)
+			d := plancheck.NewChecker(&test.s.History).Hygiene()
 			require.Equal(t, test.orphans, d.Orphans.Count, "%v", test.s)
 			require.Equal(t, test.lingering, d.Lingering, "%v", test.s)
 		})
@@ -56,7 +56,7 @@ func TestForeignKeysAndKeysWithoutTTLAndGoroutines(t *testing.T) {
 		Deletes(30, 1, "a", "a").Deletes(40, 2, "a", "b").
 		Finds(50, 3, "c", 0).
 		Ends(100, 3)
-	d := plancheck.Hygiene(&s.History)
+	d := plancheck.NewChecker(&s.History).Hygiene()
 	require.Equal(t, 1, d.Foreign.Count)
 	require.Equal(t, []string{"a", "b"}, d.Foreign.List[0].Tokens)
 	require.Equal(t, 2, d.WithoutTTL.Count)

@@ -16,12 +16,10 @@ import (
 // nodes that are old enough to vote count toward that quorum.
 //
 // A leftover key occupies its node only until its client should have deleted it: for three
-// NodeTimeouts, or until the deadline of [Undone] if a fault hindered the delete. Failed attempts
+// NodeTimeouts, or until the deadline of [Checker.Undone] if a fault hindered the delete. Failed attempts
 // that can be rolled back, such as those of a client whose replies are all late, may together keep a
 // waiter from the lock for at most Header.Bound. Keys that Undone exempts count until they expire.
-func Idle(h *history.History) check.Findings { return newIndex(h).idle() }
-
-func (x *index) idle() check.Findings {
+func (x *Checker) Idle() check.Findings {
 	if x.lacks(x.exact(), x.watched(), need{!x.Lossy, lossy}) {
 		return check.Findings{}
 	}
@@ -36,7 +34,7 @@ func (x *index) idle() check.Findings {
 
 // rightfulKeys returns the keys of each lock, shortened to the time for which they may occupy their
 // nodes. lasting omits the keys of failed attempts whose rollback nothing hindered.
-func (x *index) rightfulKeys() (all, lasting map[string][]history.Key) {
+func (x *Checker) rightfulKeys() (all, lasting map[string][]history.Key) {
 	all = map[string][]history.Key{}
 	lasting = map[string][]history.Key{}
 	rules := x.cleanupRules()
@@ -63,7 +61,7 @@ func (x *index) rightfulKeys() (all, lasting map[string][]history.Key) {
 
 // idleWaiters finds the calls that waited for longer than limit while a quorum of their healthy nodes
 // had none of the keys.
-func (x *index) idleWaiters(keys map[string][]history.Key, limit time.Duration) (wrong check.Findings) {
+func (x *Checker) idleWaiters(keys map[string][]history.Key, limit time.Duration) (wrong check.Findings) {
 	healthyNodes := x.healthyNodes(0)
 	for _, l := range x.Locks {
 		for _, free := range x.free(keys[l.Name], limit) {
@@ -91,11 +89,11 @@ func (x *index) idleWaiters(keys map[string][]history.Key, limit time.Duration) 
 }
 
 // maxIdle returns how long a waiter may stay idle while the lock is free.
-func (x *index) maxIdle() time.Duration { return x.RetryMax + 2*x.Timeout }
+func (x *Checker) maxIdle() time.Duration { return x.RetryMax + 2*x.Timeout }
 
 // free returns the spans longer than limit during which a quorum of nodes had none of the keys. The
 // keys belong to one lock and are sorted by start time.
-func (x *index) free(keys []history.Key, limit time.Duration) (long []history.Span) {
+func (x *Checker) free(keys []history.Key, limit time.Duration) (long []history.Span) {
 	changes := make([]change, 0, 2*len(keys))
 	for i := range keys {
 		changes = append(changes, change{keys[i].From, keys[i].Node, 1}, change{keys[i].To, keys[i].Node, -1})

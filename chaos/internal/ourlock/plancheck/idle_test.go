@@ -54,12 +54,12 @@ func TestAWaiterForAFreeLockGetsIt(t *testing.T) {
 		{"a quorum is in reach", 1, gets(freed().Fault(1001, "kill", 1, 0).Heals(1990, "kill", 1, 0), 2000)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Idle(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Idle().Count, "%v", test.s)
 		})
 	}
 	try := freed()
 	try.Events[4].Try, try.Events[5].Try = true, true
-	require.Zero(t, plancheck.Idle(&try.Calm(9000).History).Count, "TryAcquire does not wait")
+	require.Zero(t, plancheck.NewChecker(&try.Calm(9000).History).Idle().Count, "TryAcquire does not wait")
 }
 
 func TestLeftoverKeysDoNotExcuseALongWait(t *testing.T) {
@@ -91,7 +91,7 @@ func TestLeftoverKeysDoNotExcuseALongWait(t *testing.T) {
 			}
 			s.Asks(10, 2).Holds(gone+10, 2, "z", gone+1000).Calm(9000).InOrder()
 
-			require.Equal(t, test.wrong, plancheck.Idle(&s.History).Count, "%v", s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&s.History).Idle().Count, "%v", s)
 		})
 	}
 }
@@ -170,7 +170,7 @@ func TestAQueuedCallerMayBeOvertakenOnlyUpToALimit(t *testing.T) {
 		{"in real time", 0, end(passed(19).With(func(h *history.Header) { h.Exact = false }))},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Order(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Order().Count, "%v", test.s)
 		})
 	}
 }
@@ -184,6 +184,6 @@ func TestCommandsPerGrantAreLimited(t *testing.T) {
 		s.Then(1000, history.Event{Kind: history.Served, Count: 200})
 		s.Asks(1100, 1).Holds(1110, 1, "a", 9000).Releases(1120, 1, "a").Asks(1200, 1).Holds(1210, 1, "b", 9000)
 		s.Then(1300, history.Event{Kind: history.Served, Count: test.commands})
-		require.Equal(t, test.wrong, plancheck.Costs(&s.Calm(5000).History).Count)
+		require.Equal(t, test.wrong, plancheck.NewChecker(&s.Calm(5000).History).Costs().Count)
 	}
 }

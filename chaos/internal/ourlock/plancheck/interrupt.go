@@ -14,12 +14,12 @@ import (
 const evidenceTimeouts = 6
 
 // hadTimeForEvidence reports whether a call that lasted for s must have heard from healthy nodes.
-func (x *index) hadTimeForEvidence(s history.Span) bool {
+func (x *Checker) hadTimeForEvidence(s history.Span) bool {
 	return s.Length() >= evidenceTimeouts*x.Timeout
 }
 
 // wasInterrupted reports whether the call is marked as ended by its context or its wait limit.
-func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Number] != "" }
+func (x *Checker) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Number] != "" }
 
 // evidenceSpan returns when a node may have shown the holder that c names. As documented, a waiter
 // that runs out of time may name the holder that a local caller ahead of it has found in the queue.
@@ -28,7 +28,7 @@ func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Num
 //
 // The library names such a holder only if the client is next in the queue. A history does not record
 // queue positions, so the span is extended for a client at any position.
-func (x *index) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
+func (x *Checker) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
 	s := c.Span
 	if !x.wasInterrupted(c) || c.Class != history.IsHeld || c.Try || c.Polls {
 		return s
@@ -43,11 +43,11 @@ func (x *index) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
 }
 
 // missingClasses finds interrupted acquisitions whose error lacks the class that it must have.
-// [Skip] and [Outages] check the opposite: that "held" and "no quorum" are true if they are reported.
+// [Checker.Skip] and [Checker.Outages] check the opposite: that "held" and "no quorum" are true if they are reported.
 //
 // The check needs simulated time. In real time, Health may change between the end of a call and the
 // workload's look at it, and a busy machine may delay any reply.
-func (x *index) missingClasses() (wrong check.Findings) {
+func (x *Checker) missingClasses() (wrong check.Findings) {
 	if x.lacks(x.exact()) {
 		return check.Findings{}
 	}
@@ -87,7 +87,7 @@ func (x *index) missingClasses() (wrong check.Findings) {
 
 // wonAtDeadline reports whether c is a call for a set that had the lock when its context ended. DoAll
 // then releases the set instead of starting its function, and has no obstacle to report.
-func (x *index) wonAtDeadline(l *history.Lock, c *history.Call) bool {
+func (x *Checker) wonAtDeadline(l *history.Lock, c *history.Call) bool {
 	hadToRelease := c.Set != 0 && c.To > c.Ends
 	return hadToRelease && !x.wasHeldThroughout(l, c.Span) && x.hadQuorum(c, c.Ends, x.keysByToken())
 }
@@ -95,7 +95,7 @@ func (x *index) wonAtDeadline(l *history.Lock, c *history.Call) bool {
 // reachedNameLate reports whether c belongs to a set with SkipHeld that won an earlier name too late to
 // learn anything about c's name. Other sets report the former holder of that earlier name, but with
 // SkipHeld the caller would then skip a job that nobody is running.
-func (x *index) reachedNameLate(c *history.Call) bool {
+func (x *Checker) reachedNameLate(c *history.Call) bool {
 	if c.Set == 0 || !x.skipsHeld[c.Number] {
 		return false
 	}
@@ -112,7 +112,7 @@ func (x *index) reachedNameLate(c *history.Call) bool {
 }
 
 // hidesOutage reports whether c failed to report an outage that its client knew of.
-func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
+func (x *Checker) hidesOutage(l *history.Lock, c *history.Call) bool {
 	if x.interrupts[c.Number] != history.KnownOutage || c.Class == history.NoQuorum {
 		return false
 	}
@@ -128,7 +128,7 @@ func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
 }
 
 // endedBehindLocalHolder reports whether another caller of c's client held the lock when c ended.
-func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
+func (x *Checker) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 	tickets := x.ticketDuties()
 	holds := func(i int) bool {
 		b := &x.HoldIntervals[i]
@@ -151,7 +151,7 @@ func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
 }
 
 // nextCrash returns the time of the client's first crash at or after since, or 0 if there is none.
-func (x *index) nextCrash(client int, since time.Duration) time.Duration {
+func (x *Checker) nextCrash(client int, since time.Duration) time.Duration {
 	for _, crash := range x.disrupted.crash[client] {
 		if crash.From >= since {
 			return crash.From
@@ -162,7 +162,7 @@ func (x *index) nextCrash(client int, since time.Duration) time.Duration {
 
 // hadQuorum reports whether a quorum of nodes stored c's lock for one token of c's client, between
 // since and the end of c. The token may belong to another caller. keys is indexed by token.
-func (x *index) hadQuorum(c *history.Call, since time.Duration, keys map[string][]history.Key) bool {
+func (x *Checker) hadQuorum(c *history.Call, since time.Duration, keys map[string][]history.Key) bool {
 	for _, ofToken := range keys {
 		voters := map[int]bool{}
 		for _, k := range ofToken {
@@ -177,7 +177,7 @@ func (x *index) hadQuorum(c *history.Call, since time.Duration, keys map[string]
 	return false
 }
 
-func (x *index) wasHeldThroughout(l *history.Lock, s history.Span) bool {
+func (x *Checker) wasHeldThroughout(l *history.Lock, s history.Span) bool {
 	return slices.ContainsFunc(l.HoldIntervals, func(i int) bool {
 		return x.HoldIntervals[i].From <= s.From && s.To <= x.HoldIntervals[i].To
 	})

@@ -126,7 +126,7 @@ func TestAWaiterMayNameAnEarlierHolderOnlyBehindALocalCaller(t *testing.T) {
 			s.Asks(100, 1).Fails(101, 1, history.IsHeld, 2)
 			s.Events[len(s.Events)-1].Text = history.OutOfTime
 
-			require.Equal(t, test.wrong, plancheck.Skip(&s.History).Wrong.Count, "%v", s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&s.History).Skip().Wrong.Count, "%v", s)
 		})
 	}
 }

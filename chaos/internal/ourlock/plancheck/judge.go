@@ -11,13 +11,11 @@ import (
 // Stats holds the statistics of a run.
 type Stats struct {
 	check.Activity
-	Events, Names int
-	Attempts      int            // acquire calls
-	Delayed       int            // grants with a bare quorum, after the loss guard's full delay
-	Failed        map[string]int // failed calls, by error class
+	Attempts int            // acquire calls
+	Delayed  int            // grants with a bare quorum, after the loss guard's full delay
+	Failed   map[string]int // failed calls, by error class
 
 	Overlaps   int // pairs of overlapping hold intervals
-	Revivals   int // locks held again after a release, a loss or their expiry
 	Damage     check.Damage
 	Numbers    check.Numbers
 	Progress   Progress
@@ -38,7 +36,6 @@ type Report struct {
 	Verdict  check.Verdict
 	Why      string          // a one-line explanation of the verdict
 	Findings []check.Finding // violations (expected with UnsafeDetected), by check and then by time
-	Notes    []check.Finding // findings that the broken assumption explains
 	Missing  []string        // reasons to consider the run inconclusive
 	Stats    Stats
 	Checks   []check.Outcome // the outcome of every check, including skipped checks
@@ -55,7 +52,7 @@ type Report struct {
 // A run that [Stalled] is inconclusive if only checks that depend on time limits failed, or if the
 // stall lasted half a second or longer. Safety violations count regardless of stalls.
 func Judge(h *history.History, floors history.Floors) Report {
-	x := newIndex(h)
+	x := NewChecker(h)
 	var r Report
 	s := &r.Stats
 	x.count(s)
@@ -64,7 +61,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 	activity := x.activity(floors, r.Missing)
 	certain := count(x.found(always)) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {
-		r.outOfModel(x.found(always), x.found(damage, unavoidable), x.found(assumed, timed))
+		r.outOfModel(x.found(always), x.found(damage, unavoidable))
 	} else {
 		r.inModel(slices.Concat(x.found(always), x.found(damage), x.found(assumed, timed)))
 		certain += count(x.found(damage, assumed))
@@ -88,8 +85,7 @@ func (r *Report) inModel(all []check.Findings) {
 	}
 }
 
-func (r *Report) outOfModel(never, harm, late []check.Findings) {
-	r.Notes = list(late)
+func (r *Report) outOfModel(never, harm []check.Findings) {
 	lost, small := r.Stats.Damage.Lost, r.Stats.Numbers.Small.Count
 	switch {
 	case count(never) > 0:
@@ -105,7 +101,7 @@ func (r *Report) outOfModel(never, harm, late []check.Findings) {
 	}
 }
 
-func goroutines(x *index, n int) (f check.Findings) {
+func goroutines(x *Checker, n int) (f check.Findings) {
 	if n > 0 {
 		f.Add(check.Finding{Check: CheckHygiene, From: x.End, To: x.End, Text: fmt.Sprintf("%d goroutines leaked", n)})
 	}

@@ -21,11 +21,9 @@ const leakTimeouts = 3
 //     call has returned.
 //
 // The check needs simulated time, Header.Watched and Header.Quick. It skips a key if the node or
-// the client had a fault during the key's lifetime. [Undone] has a longer limit that also applies
-// after faults, and [Hygiene] requires every key to expire, including those of unused tickets.
-func Leaks(h *history.History) check.Findings { return newIndex(h).leaks() }
-
-func (x *index) leaks() (left check.Findings) {
+// the client had a fault during the key's lifetime. [Checker.Undone] has a longer limit that also applies
+// after faults, and [Checker.Hygiene] requires every key to expire, including those of unused tickets.
+func (x *Checker) Leaks() (left check.Findings) {
 	if x.lacks(x.exact(), x.watched(), x.quick()) {
 		return check.Findings{}
 	}
@@ -56,7 +54,7 @@ type duty struct {
 }
 
 // findTicketDuties returns which client must delete the keys of each ticket, by the ticket's token.
-func (x *index) findTicketDuties() map[string]duty {
+func (x *Checker) findTicketDuties() map[string]duty {
 	duties := map[string]duty{}
 	for i := range x.Events {
 		switch e := &x.Events[i]; e.Kind {
@@ -73,7 +71,7 @@ func (x *index) findTicketDuties() map[string]duty {
 
 // duties returns a function that finds the client responsible for deleting a key of a ticket, a
 // Resume or a lock set. The function reports false for other keys.
-func (x *index) duties() func(*history.Key) (duty, bool) {
+func (x *Checker) duties() func(*history.Key) (duty, bool) {
 	tickets, granted := x.ticketDuties(), map[string]bool{}
 	for i := range x.HoldIntervals {
 		granted[x.HoldIntervals[i].Token] = true

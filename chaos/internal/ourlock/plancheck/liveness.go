@@ -36,10 +36,8 @@ type Progress struct {
 // enough to vote. The loss guard adds nothing, because healthy nodes supply the extra vote.
 //
 // A call for a lock set may hold a name, or leave it free, while it waits for another name.
-// [Deadlocks] checks those times instead.
-func Liveness(h *history.History) Progress { return newIndex(h).liveness() }
-
-func (x *index) liveness() Progress {
+// [Checker.Deadlocks] checks those times instead.
+func (x *Checker) Liveness() Progress {
 	var p Progress
 	nodeFaults := x.NodeFaults()
 	clientFaults, faultsOf := x.clientFaults()
@@ -70,7 +68,7 @@ func (x *index) liveness() Progress {
 }
 
 // afterHealing checks how long a requested lock stayed free after the faults had ended.
-func (x *index) afterHealing(n *history.Lock, s liveness.Stretch, p *Progress) {
+func (x *Checker) afterHealing(n *history.Lock, s liveness.Stretch, p *Progress) {
 	s.From = max(s.From, x.Healed)
 	if s.FirstAfterFaults {
 		p.Recovery = max(p.Recovery, s.Length())
@@ -81,7 +79,7 @@ func (x *index) afterHealing(n *history.Lock, s liveness.Stretch, p *Progress) {
 }
 
 // afterCrash checks how long a requested lock stayed free after its holder had crashed.
-func (x *index) afterCrash(n *history.Lock, s liveness.Stretch, quiet func(client int, s history.Span) bool, p *Progress) {
+func (x *Checker) afterCrash(n *history.Lock, s liveness.Stretch, quiet func(client int, s history.Span) bool, p *Progress) {
 	b := s.After
 	if s.FirstAfterHold {
 		p.Crashes++

@@ -49,7 +49,7 @@ func TestARequestedFreeLockMustBeGrantedInTime(t *testing.T) {
 		{"a crash while another client is paused", 0, story.New().Asks(0, 1).Holds(10, 1, "a", 900).Asks(20, 2).Fault(400, "pause-client", 0, 2).Crashes(500, 1).Ends(9000, 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			p := plancheck.Liveness(&test.s.History)
+			p := plancheck.NewChecker(&test.s.History).Liveness()
 			require.Equal(t, test.stuck, p.Stuck.Count, "%v\n%+v", test.s, p)
 		})
 	}
@@ -59,7 +59,7 @@ func TestRecoveryIsTheLongestWaitForTheFirstGrant(t *testing.T) {
 	s := story.New().Asks(0, 1).Healed(1000).Holds(1300, 1, "a", 1400).
 		Asks(1300, 2).Holds(2500, 2, "b", 2600).
 		OtherLock().Asks(2600, 3).Holds(2700, 3, "c", 2800)
-	p := plancheck.Liveness(&s.History)
+	p := plancheck.NewChecker(&s.History).Liveness()
 	require.Equal(t, 300*time.Millisecond, p.Recovery)
 	require.Equal(t, 2, p.Healed)
 }
@@ -67,7 +67,7 @@ func TestRecoveryIsTheLongestWaitForTheFirstGrant(t *testing.T) {
 func TestCrashesOfHoldersAreCounted(t *testing.T) {
 	s := story.New().Asks(0, 1).Holds(10, 1, "a", 900).Asks(20, 2).Crashes(500, 1).Holds(600, 2, "b", 900).
 		Asks(610, 3).Fault(650, "kill", 1, 0).Crashes(700, 2).Holds(800, 3, "c", 900)
-	p := plancheck.Liveness(&s.History)
+	p := plancheck.NewChecker(&s.History).Liveness()
 	require.Equal(t, 2, p.Crashes)
 	require.Equal(t, 1, p.Judged)
 }

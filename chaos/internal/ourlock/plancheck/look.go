@@ -11,15 +11,13 @@ import (
 // such a check before every read and write of the store. The result must be correct in real time
 // too, even if timers fire late, because the lock reads the clock. [check.Index.Store] covers
 // what a client does after a successful check.
-func Looks(h *history.History) check.Findings { return newIndex(h).looks(newIndex(h).ends()) }
-
-func (x *index) looks(ends *ends) (wrong check.Findings) {
+func (x *Checker) Looks() (wrong check.Findings) {
 	for i := range x.Events {
 		e := &x.Events[i]
 		if e.Kind != history.Read && e.Kind != history.Write || e.Looked == 0 {
 			continue
 		}
-		end, passed := ends.hasExpired(e, e.Looked, x.Margin)
+		end, passed := x.ends().hasExpired(e, e.Looked, x.Margin)
 		if !passed {
 			continue
 		}

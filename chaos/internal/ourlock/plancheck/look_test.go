@@ -42,9 +42,9 @@ func TestACheckAfterExpiryMustReportTheLoss(t *testing.T) {
 		}).Looks(570, 1, "a", 569)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Looks(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Looks().Count, "%v", test.s)
 			test.s.Exact = true
-			require.Equal(t, test.wrong, plancheck.Looks(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Looks().Count, "%v", test.s)
 		})
 	}
 }

@@ -21,9 +21,7 @@ import (
 //
 // A lock is exempt if its client was paused or had a clock fault between the acquire call and the
 // end of the lock: a paused client notices late, and a clock fault moves the expiry.
-func Losses(h *history.History) check.Findings { return newIndex(h).losses() }
-
-func (x *index) losses() check.Findings {
+func (x *Checker) Losses() check.Findings {
 	if x.lacks(x.exact()) {
 		return check.Findings{}
 	}
@@ -67,4 +65,4 @@ func (x *index) losses() check.Findings {
 const timerSlack = 100 * time.Microsecond
 
 // margin is how long before its expiry a lock may be reported as lost.
-func (x *index) margin() time.Duration { return x.withDrift(x.MaxTTL/10) + time.Millisecond }
+func (x *Checker) margin() time.Duration { return x.withDrift(x.MaxTTL/10) + time.Millisecond }

@@ -47,7 +47,7 @@ func TestAHolderMustBeNotifiedOfALossOnTime(t *testing.T) {
 		{"lost early, the third had just lost it", 0, kept(3).Deletes(490, 3, "a", "a").InOrder()},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Losses(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Losses().Count, "%v", test.s)
 		})
 	}
 }
@@ -57,9 +57,9 @@ func TestNothingIsExtendedAfterItsRelease(t *testing.T) {
 		return s.Then(at, history.Event{Kind: history.Prolongs, Client: 1, Node: 2, Name: "job", Token: token, Text: "an extension"})
 	}
 	s := prolongs(story.New().Asks(0, 1).Holds(10, 1, "a", 500), 20, "a").Releases(30, 1, "a")
-	require.Zero(t, plancheck.Prolonged(&s.History).Count)
-	require.Zero(t, plancheck.Prolonged(&prolongs(s, 40, "b").History).Count, "another lock")
-	found := plancheck.Prolonged(&prolongs(s, 50, "a").History)
+	require.Zero(t, plancheck.NewChecker(&s.History).Prolonged().Count)
+	require.Zero(t, plancheck.NewChecker(&prolongs(s, 40, "b").History).Prolonged().Count, "another lock")
+	found := plancheck.NewChecker(&prolongs(s, 50, "a").History).Prolonged()
 	require.Equal(t, 1, found.Count)
 	require.Equal(t, "node 2 was sent an extension of token a after its release", found.List[0].Text)
 }

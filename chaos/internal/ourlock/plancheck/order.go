@@ -9,11 +9,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// Order finds queued callers that were overtaken by too many later callers of another client. Local
-// handoffs and requests at the moment of a handoff may overtake. The check applies only to
-// simulated time, and skips calls during or shortly after a fault.
-func Order(h *history.History) check.Findings { return newIndex(h).turns() }
-
 // A turn is a grant and the handoffs within the same client that follow it. Later callers of
 // another client may overtake a queued caller for two turns. They get one turn if their client
 // joined the queue first. They get another if the caller's attempt arrives before the previous
@@ -37,7 +32,7 @@ type turnGrant struct {
 }
 
 // grantsInTurns returns the grants of l in order.
-func (x *index) grantsInTurns(l *history.Lock) (grants []turnGrant) {
+func (x *Checker) grantsInTurns(l *history.Lock) (grants []turnGrant) {
 	var first, last *history.HoldInterval // of the current turn
 	handoffs := 0
 	for _, i := range l.HoldIntervals {
@@ -60,7 +55,7 @@ func (x *index) grantsInTurns(l *history.Lock) (grants []turnGrant) {
 }
 
 // waitingAtRelease returns how many other callers of the same client were queued when b ended.
-func (x *index) waitingAtRelease(l *history.Lock, b *history.HoldInterval) (waiting int) {
+func (x *Checker) waitingAtRelease(l *history.Lock, b *history.HoldInterval) (waiting int) {
 	for _, i := range l.Calls {
 		c := &x.Calls[i]
 		isQueued := !c.Try && !c.Polls && c.From <= b.To && c.To >= b.To
@@ -77,7 +72,10 @@ type overtaking struct {
 	turns  int // counted only after the waiter has had a NodeTimeout to join the queue
 }
 
-func (x *index) turns() (wrong check.Findings) {
+// Order finds queued callers that were overtaken by too many later callers of another client. Local
+// handoffs and requests at the moment of a handoff may overtake. The check applies only to
+// simulated time, and skips calls during or shortly after a fault.
+func (x *Checker) Order() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.reliable()) {
 		return check.Findings{}
 	}
@@ -110,7 +108,7 @@ func (x *index) turns() (wrong check.Findings) {
 
 // passedBy returns the first client whose later callers overtook c more often than the given limit,
 // and that client's counts. It returns client 0 if there is none.
-func (x *index) passedBy(grants []turnGrant, c *history.Call, most overtaking) (client int, got overtaking) {
+func (x *Checker) passedBy(grants []turnGrant, c *history.Call, most overtaking) (client int, got overtaking) {
 	by := map[int]overtaking{}
 	for _, b := range grants {
 		if b.extra || b.Client == c.Client || b.Asked <= c.From || b.From >= c.To || !x.queues(b.HoldInterval) {
@@ -131,7 +129,7 @@ func (x *index) passedBy(grants []turnGrant, c *history.Call, most overtaking) (
 
 // servedBefore returns how many earlier callers of the same client got the lock while c waited. Each
 // may use up one of the client's turns, because a client serves its oldest callers first.
-func (x *index) servedBefore(l *history.Lock, c *history.Call) (served int) {
+func (x *Checker) servedBefore(l *history.Lock, c *history.Call) (served int) {
 	for _, i := range l.Calls {
 		o := &x.Calls[i]
 		if o.Client == c.Client && o.From < c.From && o.To > c.From && o.Outcome == history.Granted {
@@ -141,14 +139,14 @@ func (x *index) servedBefore(l *history.Lock, c *history.Call) (served int) {
 	return served
 }
 
-func (x *index) queues(b *history.HoldInterval) bool {
+func (x *Checker) queues(b *history.HoldInterval) bool {
 	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
 	return c != nil && !c.Try && !c.Polls && c.Set == 0
 }
 
 // undisturbed returns a function that reports whether no fault was active during s or the given
 // time before it.
-func (x *index) undisturbed(before time.Duration) func(s history.Span) bool {
+func (x *Checker) undisturbed(before time.Duration) func(s history.Span) bool {
 	all := &history.Overlay{}
 	for i := range x.Faults {
 		all.Add(x.Faults[i].Span)

@@ -27,14 +27,12 @@ import (
 // A call that ran out of time is checked too, unless it lasted for less than six NodeTimeouts and its
 // client either had no evidence or had not yet heard that an outage was over. A call that ends
 // during a delay of the loss guard reports "no quorum" as documented.
-func Outages(h *history.History) check.Findings { return newIndex(h).outages() }
-
-func (x *index) outages() (wrong check.Findings) {
+func (x *Checker) Outages() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.quick()) {
 		return check.Findings{}
 	}
 	o := outageCheck{
-		index:   x,
+		Checker: x,
 		healthy: x.healthyNodes(x.inFlight()),
 	}
 	for i := range x.Events {
@@ -66,7 +64,7 @@ func (x *index) outages() (wrong check.Findings) {
 }
 
 // inFlight returns for how long after a fault a request may still fail because of it.
-func (x *index) inFlight() time.Duration {
+func (x *Checker) inFlight() time.Duration {
 	connecting := x.Clean - x.Timeout - time.Second // the time to reconnect, if any
 	return max(2*x.Timeout, connecting) + time.Millisecond
 }
@@ -74,13 +72,13 @@ func (x *index) inFlight() time.Duration {
 // endedBeforeReplies reports whether the call that ended with e was interrupted too early to learn
 // that the nodes are healthy. A wait limit then returns ErrNoQuorum without evidence. Such a call may
 // also report an outage that is over, because a client checks a failed node only while in use.
-func (x *index) endedBeforeReplies(e *history.Event, called history.Span) bool {
+func (x *Checker) endedBeforeReplies(e *history.Event, called history.Span) bool {
 	return (e.Text == history.NoEvidence || e.Text == history.KnownOutage) && !x.hadTimeForEvidence(called)
 }
 
 // An outageCheck finds the nodes that should have been enough for a call that has failed.
 type outageCheck struct {
-	*index
+	*Checker
 	healthy func(client int, s history.Span) []int
 }
 

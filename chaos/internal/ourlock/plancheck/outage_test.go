@@ -50,7 +50,7 @@ func TestNoQuorumIsWrongWhileAQuorumIsHealthy(t *testing.T) {
 		{"another was", 1, story.New().With(options).Fault(1, "pause-client", 0, 2).Tries(2, 1).Fails(5, 1, history.NoQuorum, 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Outages(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Outages().Count, "%v", test.s)
 		})
 	}
 }
@@ -90,7 +90,7 @@ func TestAnAttemptDependsOnItsOwnVotersOnlyIfItIsDelayedOrLate(t *testing.T) {
 		{"the slow node is no voter", 1, attemptOn(patient).Fault(5, "slow", 4, 0).Fails(900, 1, history.NoQuorum, 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Outages(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Outages().Count, "%v", test.s)
 		})
 	}
 }
@@ -120,7 +120,7 @@ func TestARepeatedReleaseMayFailOnlyIfSETsAreUnanswered(t *testing.T) {
 		{"a repair may be unanswered too", 0, repeated(missedTheSET(keptBy(3), 4, 5).Keeps(150, 3, 1, "a", 150))},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Outages(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Outages().Count, "%v", test.s)
 		})
 	}
 }
@@ -144,7 +144,7 @@ func TestANodeWithAnUnansweredSETConfirmsAReleaseOnlyIfTheDeleteFindsTheKey(t *t
 			}
 			s.Released(370, history.NoQuorum, 320).InOrder()
 
-			require.Equal(t, test.wrong, plancheck.Outages(&s.History).Count, "%v", s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&s.History).Outages().Count, "%v", s)
 		})
 	}
 }

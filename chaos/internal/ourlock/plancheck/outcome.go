@@ -11,7 +11,7 @@ import (
 
 // outcomes returns an Outcome for each name in x.results. If two results have the same name, the
 // first result that has findings is used.
-func (x *index) outcomes(s *Stats) []check.Outcome {
+func (x *Checker) outcomes(s *Stats) []check.Outcome {
 	// Lost updates caused by stale writes are not findings, but the check must not appear to pass.
 	stale := checked{name: lostUpdates, role: unavoidable}
 	if s.Damage.Lost > 0 {
@@ -33,7 +33,7 @@ func (x *index) outcomes(s *Stats) []check.Outcome {
 	return all
 }
 
-func (x *index) outcome(c *checked) check.Outcome {
+func (x *Checker) outcome(c *checked) check.Outcome {
 	broken := x.Class == history.OutOfModel
 	switch {
 	case c.Count == 0 && c.skipped != "":
@@ -52,8 +52,8 @@ func (x *index) outcome(c *checked) check.Outcome {
 }
 
 // activity returns the outcome of the minimum activity check. The parameter missing is the result
-// of [Honesty].
-func (x *index) activity(floors history.Floors, missing []string) check.Outcome {
+// of honesty.
+func (x *Checker) activity(floors history.Floors, missing []string) check.Outcome {
 	const name = "minimum activity"
 	switch {
 	case len(missing) > 0:

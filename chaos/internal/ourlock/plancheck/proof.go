@@ -12,7 +12,7 @@ import (
 // While one node lacks the key, a second node can lose it too, and a rival can run. By the rule Confirm, a key
 // that a node has regained therefore counts as missing until the holder has found a quorum of other keys.
 // provenKeys omits such a key only if no such quorum has been reachable since the key returned.
-func (x *index) provenKeys(b *history.HoldInterval, at time.Duration) (proven []history.Key) {
+func (x *Checker) provenKeys(b *history.HoldInterval, at time.Duration) (proven []history.Key) {
 	keys := x.keysByToken()[b.Token]
 	if !x.Tracks {
 		return keys
@@ -30,7 +30,7 @@ func (x *index) provenKeys(b *history.HoldInterval, at time.Duration) (proven []
 
 // regainedAt returns when the node of k last got the key from a repair, or had it again after denying it,
 // as after loading a snapshot.
-func (x *index) regainedAt(b *history.HoldInterval, k *history.Key) (at time.Duration, ok bool) {
+func (x *Checker) regainedAt(b *history.HoldInterval, k *history.Key) (at time.Duration, ok bool) {
 	if x.Backend == "wire" { // it does not record which command has set a key
 		return k.From, k.From > b.From
 	}
@@ -53,7 +53,7 @@ func (x *index) regainedAt(b *history.HoldInterval, k *history.Key) (at time.Dur
 
 // proofPeriods returns the periods in which a holder must confirm its lock: after a node has regained the
 // key, and after each later fault. A lock that is younger than trackAfter puts that off.
-func (x *index) proofPeriods(b *history.HoldInterval, regained time.Duration) []history.Span {
+func (x *Checker) proofPeriods(b *history.HoldInterval, regained time.Duration) []history.Span {
 	first := max(regained, b.From+trackAfter)
 	periods := []history.Span{{From: first, To: first + confirmRounds*x.Timeout}}
 	for i := range x.Faults {
@@ -66,7 +66,7 @@ func (x *index) proofPeriods(b *history.HoldInterval, regained time.Duration) []
 
 // hasQuorumFor reports whether the holder could reach the node of k, and a quorum of the other keys,
 // throughout s.
-func (x *index) hasQuorumFor(b *history.HoldInterval, k *history.Key, others []history.Key, s history.Span) bool {
+func (x *Checker) hasQuorumFor(b *history.HoldInterval, k *history.Key, others []history.Key, s history.Span) bool {
 	healthy := x.healthyNodes(0)(b.Client, s)
 	if !x.Quick || !slices.Contains(healthy, k.Node) {
 		return false

@@ -48,7 +48,7 @@ func TestARegainedKeyCountsOnceAQuorumOfOtherKeysWasReachable(t *testing.T) {
 		{story: "an earlier release", wrong: 1, s: repaired(1001).With(withoutRules)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Losses(&test.s.InOrder().History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.InOrder().History).Losses().Count, "%v", test.s)
 		})
 	}
 }

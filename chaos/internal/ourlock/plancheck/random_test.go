@@ -193,7 +193,7 @@ func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 		overlaps := want.overlaps()
 		agree("overlap", listed(check.NewIndex(h).Overlaps()), overlaps)
 		_, revivals := want.holdIntervals()
-		number("revivals", plancheck.Revivals(h).Count, revivals)
+		number("revivals", plancheck.NewChecker(h).RevivedLocks().Count, revivals)
 
 		lostUpdates, lost, stale := want.store()
 		damage := check.NewIndex(h).Store()
@@ -201,25 +201,25 @@ func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 		number("lost updates", damage.Lost, lost)
 		number("stale writes", damage.Stale, stale)
 
-		agree("liveness", listed(plancheck.Liveness(h).Stuck), want.stuck(tick))
+		agree("liveness", listed(plancheck.NewChecker(h).Liveness().Stuck), want.stuck(tick))
 		skips, groups := want.skips()
-		agree("skip", listed(plancheck.Skip(h).Wrong), append(skips, groups...))
+		agree("skip", listed(plancheck.NewChecker(h).Skip().Wrong), append(skips, groups...))
 		if len(groups) > 0 {
 			bad["together"]++
-		} else if plancheck.Skip(h).Groups > 0 {
+		} else if plancheck.NewChecker(h).Skip().Groups > 0 {
 			good["together"]++
 		}
 
 		orphans, foreign, withoutTTL := want.hygiene()
-		leaked := plancheck.Hygiene(h)
+		leaked := plancheck.NewChecker(h).Hygiene()
 		agree("orphans", listed(leaked.Orphans), orphans)
 		number("foreign keys deleted", leaked.Foreign.Count, len(foreign))
 		number("keys without TTL", leaked.WithoutTTL.Count, len(withoutTTL))
 
-		agree("look", listed(plancheck.Looks(h)), want.looks())
-		agree("false result", listed(plancheck.FalseResults(h)), want.falseResults())
-		agree("outage", listed(plancheck.Outages(h)), want.outages())
-		agree("duration", listed(plancheck.Durations(h)), want.durations())
+		agree("look", listed(plancheck.NewChecker(h).Looks()), want.looks())
+		agree("false result", listed(plancheck.NewChecker(h).FalseResults()), want.falseResults())
+		agree("outage", listed(plancheck.NewChecker(h).Outages()), want.outages())
+		agree("duration", listed(plancheck.NewChecker(h).Durations()), want.durations())
 
 		report := plancheck.Judge(h, history.Floors{})
 		number("contended attempts", report.Stats.Contended, want.contended())

@@ -56,7 +56,7 @@ func (r Rates) TooSlow() bool {
 // statistical, so Judge does not use it. A plan that kills or pauses a minority may require a Cost
 // of at most MaxCost over several runs.
 func GrantRate(h *history.History) Rates {
-	x := newIndex(h)
+	x := NewChecker(h)
 	from, to := x.End, x.End
 	if len(x.Calls) > 0 {
 		from = x.Calls[0].From
@@ -105,7 +105,7 @@ type change struct {
 	node, by int
 }
 
-func (x *index) changes() []change {
+func (x *Checker) changes() []change {
 	var all []change
 	for i := range x.Faults {
 		e := &x.Faults[i]

@@ -597,7 +597,7 @@ func (h reference) nobodyElse(name string, from, to time.Duration, group, calls 
 	return true
 }
 
-// hygiene returns the findings that plancheck.Hygiene should report.
+// hygiene returns the findings that Hygiene should report.
 func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
 	holdIntervals, _ := h.holdIntervals()
 	calm := h.last(history.Calm)

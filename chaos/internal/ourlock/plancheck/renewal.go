@@ -8,16 +8,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// Renewals checks keep-alive. It applies only to simulated time. It finds
-//   - a lock that was extended more often, or for longer, than its client allowed;
-//   - a lock without such a limit that was lost although the network was reliable, and during the
-//     preceding TTL either no node had a fault, or a quorum without faults had the key. TTLs below
-//     three times NodeTimeout are excluded, because a few slow replies use them up. Regained
-//     keys count as in [Losses].
-//
-// A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
-func Renewals(h *history.History) check.Findings { return newIndex(h).renewals() }
-
 // A renewal is a lock that is kept alive.
 type renewal struct {
 	*history.Event     // the Renews event that started the keep-alive
@@ -30,7 +20,15 @@ func (r *renewal) exceeds(e *history.Event) bool {
 	return r.Count > 0 && r.times > r.Count || r.Until > 0 && e.Until > r.Until+timerSlack
 }
 
-func (x *index) renewals() (wrong check.Findings) {
+// Renewals checks keep-alive. It applies only to simulated time. It finds
+//   - a lock that was extended more often, or for longer, than its client allowed;
+//   - a lock without such a limit that was lost although the network was reliable, and during the
+//     preceding TTL either no node had a fault, or a quorum without faults had the key. TTLs below
+//     three times NodeTimeout are excluded, because a few slow replies use them up. Regained
+//     keys count as in [Checker.Losses].
+//
+// A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
+func (x *Checker) Renewals() (wrong check.Findings) {
 	if x.lacks(x.exact()) {
 		return wrong
 	}
@@ -61,7 +59,7 @@ func (x *index) renewals() (wrong check.Findings) {
 
 // extendable returns a function that reports whether no fault can have prevented the extension of a
 // lost lock.
-func (x *index) extendable() func(lost *history.Event) bool {
+func (x *Checker) extendable() func(lost *history.Event) bool {
 	nodeFaults, healthyNodes := x.NodeFaults(), x.healthyNodes(redial)
 	return func(lost *history.Event) bool {
 		b := x.HoldIntervalOf(lost)

@@ -48,7 +48,7 @@ func TestALockIsKeptAliveAsItsClientAsked(t *testing.T) {
 		{"in real time", 0, renewed(0, 0).With(func(h *history.Header) { h.Exact = false }).Loses(850, 1, "a")},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Renewals(&test.s.Ends(5000, 0).History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.Ends(5000, 0).History).Renewals().Count, "%v", test.s)
 		})
 	}
 }

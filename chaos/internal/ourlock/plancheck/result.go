@@ -12,11 +12,7 @@ import (
 // its key. The second case needs Header.Watched and Header.Reliable. A node that had a lasting
 // fault since the lock was requested counts as having the key, because the client may not have
 // learned of the loss. These findings are violations even if an assumption is broken.
-func FalseResults(h *history.History) check.Findings {
-	return newIndex(h).falseResults(newIndex(h).ends())
-}
-
-func (x *index) falseResults(ends *ends) (wrong check.Findings) {
+func (x *Checker) FalseResults() (wrong check.Findings) {
 	var keys map[string][]history.Key
 	if x.Watched && x.Reliable {
 		keys = x.keysByToken()
@@ -26,11 +22,11 @@ func (x *index) falseResults(ends *ends) (wrong check.Findings) {
 		if e.Kind != history.Released || e.Class != history.OK || e.Called == 0 {
 			continue
 		}
-		why, called := "", ends.firstRelease(e)
-		if end, passed := ends.hasExpired(e, called, 0); passed {
+		why, called := "", x.ends().firstRelease(e)
+		if end, passed := x.ends().hasExpired(e, called, 0); passed {
 			why = fmt.Sprintf("it had expired at %v", end)
 		} else if b := x.HoldIntervalOf(e); keys != nil && b != nil {
-			_, expired := ends.hasExpired(e, e.At, 0)
+			_, expired := x.ends().hasExpired(e, e.At, 0)
 			masked := expired && x.LossWindow > 0 && x.Class != history.OutOfModel
 			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}, masked); had < x.Quorum {
 				why = fmt.Sprintf("at most %d of %d nodes could still have had its key", had, x.Nodes)
@@ -47,7 +43,7 @@ func (x *index) falseResults(ends *ends) (wrong check.Findings) {
 // fault which may have hidden the loss of the key from the client. Instantaneous faults count only
 // if masked is set. The caller sets masked if the lock expired during the release, which makes a
 // lost key look like an expired key, and the loss guard rules out another holder.
-func (x *index) mayHave(keys []history.Key, b *history.HoldInterval, released history.Span, masked bool) int {
+func (x *Checker) mayHave(keys []history.Key, b *history.HoldInterval, released history.Span, masked bool) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}
 	for _, k := range keys {
@@ -66,18 +62,14 @@ func (x *index) mayHave(keys []history.Key, b *history.HoldInterval, released hi
 // FalseLosses finds releases that wrongly reported a lost lock: it had not expired at the first
 // release, and a quorum of nodes had kept its key since the grant. The check needs simulated time
 // and Header.Watched.
-func FalseLosses(h *history.History) check.Findings {
-	return newIndex(h).falseLosses(newIndex(h).ends())
-}
-
-func (x *index) falseLosses(ends *ends) (wrong check.Findings) {
+func (x *Checker) FalseLosses() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.watched()) {
 		return check.Findings{}
 	}
 	for i := range x.Events {
 		e := &x.Events[i]
-		called := ends.firstRelease(e)
-		if e.Kind != history.Released || e.Class != history.IsLost || e.Called == 0 || !ends.expiresAfter(e, called) {
+		called := x.ends().firstRelease(e)
+		if e.Kind != history.Released || e.Class != history.IsLost || e.Called == 0 || !x.ends().expiresAfter(e, called) {
 			continue
 		}
 		b := x.HoldIntervalOf(e)

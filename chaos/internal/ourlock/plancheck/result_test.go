@@ -49,7 +49,7 @@ func TestAReleaseMayNotHideALoss(t *testing.T) {
 			Releases(100, 1, "a").Released(105, history.OK, 100)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.FalseResults(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).FalseResults().Count, "%v", test.s)
 		})
 	}
 }
@@ -75,7 +75,7 @@ func TestAReleaseInTimeIsNoLoss(t *testing.T) {
 		{"in real time", 0, keptBy(5).With(inRealTime).Releases(100, 1, "a").Released(105, history.IsLost, 100)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.FalseLosses(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).FalseLosses().Count, "%v", test.s)
 		})
 	}
 }

@@ -33,9 +33,7 @@ type Resumption struct {
 // A restart is checked only in simulated time, and only if nothing else prevents a grant: no other
 // fault is active, clients keep requesting locks, and no earlier holder outlasts the minimum
 // uptime.
-func Resume(h *history.History) Resumption { return newIndex(h).resumption() }
-
-func (x *index) resumption() (r Resumption) {
+func (x *Checker) Resume() (r Resumption) {
 	if x.lacks(x.exact(), x.guardedRestart(), need{x.Reliable || x.Healed >= 0, unfinished}) {
 		return r
 	}
@@ -74,12 +72,12 @@ func (x *index) resumption() (r Resumption) {
 	return r
 }
 
-func (x *index) hasVotingQuorum(at time.Duration) bool {
+func (x *Checker) hasVotingQuorum(at time.Duration) bool {
 	return len(slices.DeleteFunc(x.allNodes(), func(node int) bool { return x.isYoung(node, at) })) >= x.Quorum
 }
 
 // nextGrant returns the time of the first grant after the given time, or noExpiry.
-func (x *index) nextGrant(after time.Duration) time.Duration {
+func (x *Checker) nextGrant(after time.Duration) time.Duration {
 	for i := range x.HoldIntervals {
 		if b := &x.HoldIntervals[i]; b.Grant && b.From > after {
 			return b.From
@@ -90,12 +88,12 @@ func (x *index) nextGrant(after time.Duration) time.Duration {
 
 // isHeldAt reports whether any lock that was granted no later than grantedBy is still held at the
 // given time.
-func (x *index) isHeldAt(at, grantedBy time.Duration) bool {
+func (x *Checker) isHeldAt(at, grantedBy time.Duration) bool {
 	return slices.ContainsFunc(x.HoldIntervals, func(b history.HoldInterval) bool { return b.From <= grantedBy && b.To > at })
 }
 
 // demand returns the spans during which any lock was requested.
-func (x *index) demand() history.Spans {
+func (x *Checker) demand() history.Spans {
 	calls := make([]history.Span, len(x.Calls))
 	for i := range x.Calls {
 		calls[i] = x.Calls[i].Span

@@ -37,7 +37,7 @@ func TestLockingMustResumeWithinTheGuardAndTwoSeconds(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			h := &test.s.Ends(9000, 0).InOrder().History
-			found := plancheck.Resume(h)
+			found := plancheck.NewChecker(h).Resume()
 			require.Equal(t, test.judged, found.Judged, "%v", test.s)
 			require.Equal(t, test.late, found.Late.Count, "%v", test.s)
 			require.Equal(t, test.late, judgedBy(h, plancheck.CheckResume))

@@ -7,11 +7,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// Revivals finds tokens that a client held again after a release, a loss or their expiry, and
+// RevivedLocks finds tokens that a client held again after a release, a loss or their expiry, and
 // tokens that were granted twice.
-func Revivals(h *history.History) check.Findings { return newIndex(h).revivals() }
-
-func (x *index) revivals() (all check.Findings) {
+func (x *Checker) RevivedLocks() (all check.Findings) {
 	for i := range x.Revivals {
 		r := &x.Revivals[i]
 		all.Add(check.Finding{

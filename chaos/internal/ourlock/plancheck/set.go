@@ -11,10 +11,8 @@ import (
 
 // Sets finds lock set acquisitions that failed but still held one of their locks. In simulated
 // time, it also finds calls that lost one lock while they waited for another, although nothing
-// prevented its extension. [Renewals] describes the conditions for that.
-func Sets(h *history.History) check.Findings { return newIndex(h).sets() }
-
-func (x *index) sets() (wrong check.Findings) {
+// prevented its extension. [Checker.Renewals] describes the conditions for that.
+func (x *Checker) Sets() (wrong check.Findings) {
 	isCalm := x.calm(x.lease() + 2*x.Timeout)
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -43,9 +41,7 @@ type Waits struct {
 // Deadlocks finds calls that took longer than Header.MaxWait after the faults had ended. It applies
 // only to plans that set this limit. In those plans the callers' timeouts are longer than the
 // limit, so a timeout cannot hide a deadlock.
-func Deadlocks(h *history.History) Waits { return newIndex(h).waits() }
-
-func (x *index) waits() (w Waits) {
+func (x *Checker) Deadlocks() (w Waits) {
 	if x.lacks(need{x.MaxWait != 0, unlimited}, need{x.Healed >= 0, unfinished}) {
 		return w
 	}
@@ -66,7 +62,7 @@ func (x *index) waits() (w Waits) {
 
 // setWaitsDuring reports whether an acquisition of a lock set that includes l was waiting at any
 // time during s.
-func (x *index) setWaitsDuring(l *history.Lock, s history.Span) bool {
+func (x *Checker) setWaitsDuring(l *history.Lock, s history.Span) bool {
 	return x.MaxWait > 0 && slices.ContainsFunc(l.Calls, func(i int) bool {
 		c := &x.Calls[i]
 		return c.Set != 0 && !c.Try && c.Meets(s)

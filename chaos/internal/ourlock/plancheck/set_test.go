@@ -21,7 +21,7 @@ func waitingForASet() *story.Story {
 }
 
 func TestASetIsAllOrNothingAndKeptAliveDuringTheWait(t *testing.T) {
-	requireCounts(t, plancheck.Sets, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Sets, map[string]counted{
 		"fails with nothing":      {waitingForASet().FailsHolding(100, 0), 0},
 		"fails with a lock":       {waitingForASet().FailsHolding(100, 1), 1},
 		"loses a name":            {waitingForASet().Lapses(900, 1000), 1},
@@ -32,14 +32,14 @@ func TestASetIsAllOrNothingAndKeptAliveDuringTheWait(t *testing.T) {
 
 func TestTheKeysOfAFailedSetAreDeleted(t *testing.T) {
 	failed := func() *story.Story { return waitingForASet().Keeps(1, 1, 1, "a", 1000).FailsHolding(500, 0) }
-	requireCounts(t, plancheck.Leaks, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Leaks, map[string]counted{
 		"held during the wait": {failed().Deletes(510, 1, "a", "a").Ends(2000, 0), 0},
 		"left to expire":       {failed().Ends(2000, 0), 1},
 	})
 }
 
 func TestEveryCallReturnsWithinMaxWaitAfterTheFaultsEnd(t *testing.T) {
-	stuck := func(h *history.History) check.Findings { return plancheck.Deadlocks(h).Stuck }
+	stuck := func(x *plancheck.Checker) check.Findings { return x.Deadlocks().Stuck }
 	requireCounts(t, stuck, map[string]counted{
 		"granted in time": {waitingForASet().Healed(1000).Holds(6000, 1, "a", 7000), 0},
 		"granted late":    {waitingForASet().Healed(1000).Holds(6001, 1, "a", 7000), 1},
@@ -52,5 +52,5 @@ func TestEveryCallReturnsWithinMaxWaitAfterTheFaultsEnd(t *testing.T) {
 func TestARunWithTooFewTransfersOrSetsIsInconclusive(t *testing.T) {
 	s := detached().Presents(30, 2).Resumes(40, 2, "b")
 	floors := history.Floors{Mix: history.Mix{Transfers: 1, Doubles: 1, Sets: 1, SetWaits: 1}}
-	require.Equal(t, []string{"too few lock sets (0, need 1)", "too few waits holding part of a set (0, need 1)"}, plancheck.Honesty(&s.History, floors))
+	require.Equal(t, []string{"too few lock sets (0, need 1)", "too few waits holding part of a set (0, need 1)"}, plancheck.Judge(&s.History, floors).Missing)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// Skips is the result of [Skip].
+// Skips is the result of [Checker.Skip].
 type Skips struct {
 	Held   int // calls that failed with class "held"
 	Groups int // checked groups of clients that raced for a free lock
@@ -37,9 +37,7 @@ type Skips struct {
 // them must acquire it. This applies if the network is reliable, no fault is active, the restart
 // guard excludes no node, and no other call begins before all of them have ended. In real time it
 // applies only if all of them failed with "held", because a busy machine may exceed any timeout.
-func Skip(h *history.History) Skips { return newIndex(h).skip() }
-
-func (x *index) skip() Skips {
+func (x *Checker) Skip() Skips {
 	nodeFaults := x.NodeFaults()
 	clients := map[string]int{}
 	for i := 1; i <= min(x.Clients, 1<<16); i++ {

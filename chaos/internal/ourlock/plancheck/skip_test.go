@@ -60,7 +60,7 @@ func TestARefusalMustNameAPossibleHolder(t *testing.T) {
 		{"no other failure needs a holder", 0, story.New().Tries(20, 2).Fails(30, 2, "no quorum", 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			s := plancheck.Skip(&test.s.History)
+			s := plancheck.NewChecker(&test.s.History).Skip()
 			require.Equal(t, test.wrong, s.Wrong.Count, "%v\n%+v", test.s, s)
 		})
 	}
@@ -109,7 +109,7 @@ func TestOneOfSeveralConcurrentContendersMustAcquire(t *testing.T) {
 		{"a contender crashes", 0, 0, start().Fails(2060, 1, held, 2).Crashes(2061, 2).Fails(2062, 3, held, 1)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			s := plancheck.Skip(&test.s.History)
+			s := plancheck.NewChecker(&test.s.History).Skip()
 			require.Equal(t, test.groups, s.Groups, "%v\n%+v", test.s, s)
 			require.Equal(t, test.wrong, s.Wrong.Count, "%v\n%+v", test.s, s)
 		})
@@ -123,7 +123,7 @@ func TestAClientMayNameItselfWhileAVeryLateSetKeepsItsKey(t *testing.T) {
 		if isSet {
 			s.Keeps(3000, 1, 1, "x", 4000)
 		}
-		return plancheck.Skip(&s.Tries(3500, 1).Fails(3510, 1, history.IsHeld, 1).History).Wrong.Count
+		return plancheck.NewChecker(&s.Tries(3500, 1).Fails(3510, 1, history.IsHeld, 1).History).Skip().Wrong.Count
 	}
 	require.Zero(t, wrong(3000, true))
 	require.Equal(t, 1, wrong(3000, false), "no node has a key of the client")

@@ -27,7 +27,7 @@ func (r *Report) discountStall(stall time.Duration) {
 
 // lateRecords counts the revivals that may really be valid extensions, recorded after the lock's
 // old expiry only because of a stall.
-func (x *index) lateRecords() (n int) {
+func (x *Checker) lateRecords() (n int) {
 	for i := range x.Revivals {
 		if r := &x.Revivals[i]; r.Text == history.RevivedAfterExpiry && r.Length() <= x.Timeout+x.Noise {
 			n++

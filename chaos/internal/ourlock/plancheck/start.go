@@ -11,7 +11,7 @@ import (
 )
 
 // checkContenders finds groups of clients that raced for a free lock and all failed.
-func (x *index) checkContenders(n *history.Lock, m *claims, nodeFaults history.Spans, s *Skips) {
+func (x *Checker) checkContenders(n *history.Lock, m *claims, nodeFaults history.Spans, s *Skips) {
 	if !x.Reliable {
 		return
 	}
@@ -41,7 +41,7 @@ func (x *index) checkContenders(n *history.Lock, m *claims, nodeFaults history.S
 
 // comparable reports whether there are at least two calls, none of them waits, and contention is
 // the only possible reason for any of them to fail.
-func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
+func (x *Checker) comparable(calls []int, faultsOf overlays[int]) bool {
 	if len(calls) < 2 {
 		return false
 	}
@@ -65,7 +65,7 @@ func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 // requireOneGrant adds a finding unless one of the calls was granted, or reached a quorum too late.
 // Several calls may be granted in turn. Overlaps checks that they do not hold the lock at the same
 // time.
-func (x *index) requireOneGrant(n *history.Lock, calls []int, end time.Duration, s *Skips) {
+func (x *Checker) requireOneGrant(n *history.Lock, calls []int, end time.Duration, s *Skips) {
 	var clients []int
 	for _, i := range calls {
 		if x.Calls[i].Outcome == history.Granted || x.wasTooSlow(&x.Calls[i]) {
@@ -83,7 +83,7 @@ func (x *index) requireOneGrant(n *history.Lock, calls []int, end time.Duration,
 // wasTooSlow reports whether the call failed although a quorum of nodes had set its key, because
 // the replies arrived after the TTL or NodeTimeout had passed. The other clients correctly see its
 // client as the holder, so nobody acquires the lock. This cannot happen if Header.Quick is set.
-func (x *index) wasTooSlow(c *history.Call) bool {
+func (x *Checker) wasTooSlow(c *history.Call) bool {
 	if x.Quick || !x.Watched || c.Class != history.NoQuorum {
 		return false
 	}

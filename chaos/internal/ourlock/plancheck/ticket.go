@@ -17,9 +17,7 @@ import (
 //
 // The first two rules do not apply once a delayed or duplicated request has stored the ticket's
 // key again on a node that had replaced or deleted it.
-func Tickets(h *history.History) check.Findings { return newIndex(h).tickets() }
-
-func (x *index) tickets() (wrong check.Findings) {
+func (x *Checker) Tickets() (wrong check.Findings) {
 	resumed, storedAgain := map[string]bool{}, sync.OnceValue(x.storedAgain)
 	released := map[string]time.Duration{} // when ReleaseTicket first returned nil
 	stored := map[keySlot]*history.Event{} // the last Kept or Deleted event
@@ -59,7 +57,7 @@ func (x *index) tickets() (wrong check.Findings) {
 }
 
 // storedAgain returns, by token, when a node first stored a key that it had replaced or deleted.
-func (x *index) storedAgain() map[string]time.Duration {
+func (x *Checker) storedAgain() map[string]time.Duration {
 	again, removed := map[string]time.Duration{}, map[tokenOnNode]bool{}
 	for _, k := range x.Keys() {
 		at := tokenOnNode{k.Node, k.Token}

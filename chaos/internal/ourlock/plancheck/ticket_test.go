@@ -26,15 +26,15 @@ type counted struct {
 	want  int
 }
 
-func requireCounts(t *testing.T, find func(*history.History) check.Findings, cases map[string]counted) {
+func requireCounts(t *testing.T, find func(*plancheck.Checker) check.Findings, cases map[string]counted) {
 	t.Helper()
 	for name, c := range cases {
-		require.Equal(t, c.want, find(&c.story.History).Count, "%s\n%s", name, c.story)
+		require.Equal(t, c.want, find(plancheck.NewChecker(&c.story.History)).Count, "%s\n%s", name, c.story)
 	}
 }
 
 func TestATicketHasAtMostOneHolder(t *testing.T) {
-	requireCounts(t, plancheck.Tickets, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Tickets, map[string]counted{
 		"one of two succeeds":         {detached().Presents(30, 2).Presents(31, 3).Resumes(40, 2, "b").Fails(41, 3, history.IsLost, 0), 0},
 		"two succeed in turn":         {detached().Presents(30, 2).Resumes(40, 2, "b").Presents(90, 3).Resumes(99, 3, "c"), 1},
 		"stored again in between":     {detached().Presents(30, 2).Keeps(35, 1, 2, "b", 50).Resumes(40, 2, "b").Keeps(60, 1, 1, "a", 900).Presents(90, 3).Resumes(99, 3, "c"), 0},
@@ -46,7 +46,7 @@ func TestATicketHasAtMostOneHolder(t *testing.T) {
 }
 
 func TestAReplacementNeedsTheKeyOfTheTicket(t *testing.T) {
-	requireCounts(t, plancheck.Tickets, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Tickets, map[string]counted{
 		"present":       {detached().Replaces(30, 1), 0},
 		"never set":     {detached().Replaces(30, 2), 1},
 		"expired":       {detached().Replaces(1001, 1), 1},
@@ -57,7 +57,7 @@ func TestAReplacementNeedsTheKeyOfTheTicket(t *testing.T) {
 
 func TestDetachMaySendOutstandingRequestsUntilItReturns(t *testing.T) {
 	extension := history.Event{Kind: history.Prolongs, Node: 2, Client: 1, Name: "job", Token: "a", Text: history.AnExtension}
-	requireCounts(t, plancheck.Prolonged, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Prolonged, map[string]counted{
 		"during Detach": {detached().Then(15, extension).InOrder(), 0},
 		"after Detach":  {detached().Then(21, extension), 1},
 	})
@@ -65,7 +65,7 @@ func TestDetachMaySendOutstandingRequestsUntilItReturns(t *testing.T) {
 
 func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 	resumed := func() *story.Story { return detached().Presents(30, 2).Resumes(40, 2, "b") }
-	requireCounts(t, plancheck.Leaks, map[string]counted{
+	requireCounts(t, (*plancheck.Checker).Leaks, map[string]counted{
 		"unused":                  {detached().Ends(2000, 0), 0},
 		"deleted in time":         {resumed().Deletes(190, 1, "a", "a").Ends(2000, 0), 0},
 		"deleted late":            {resumed().Deletes(191, 1, "a", "a").Ends(2000, 0), 1},
@@ -84,11 +84,11 @@ func TestOnlyAnUnusedTicketMayOutlastTheRun(t *testing.T) {
 	}
 	unused := func() *story.Story { return long(detached()) }
 	used := func() *story.Story { return long(detached()).ReleasesTicket(2950, history.OK) }
-	orphans := func(h *history.History) check.Findings { return plancheck.Hygiene(h).Orphans }
+	orphans := func(x *plancheck.Checker) check.Findings { return x.Hygiene().Orphans }
 	requireCounts(t, orphans, map[string]counted{
 		"unused":                {unused().Calm(3100).Finds(4200, 1, "a", 5000), 0},
 		"unused, after its TTL": {unused().Calm(3100).Finds(6200, 1, "a", 7000), 1},
 		"used":                  {used().Calm(3100).Finds(4200, 1, "a", 5000), 1},
 	})
-	requireCounts(t, plancheck.Undone, map[string]counted{"unused": {unused().Calm(6000), 0}, "used": {used().Calm(6000), 1}})
+	requireCounts(t, (*plancheck.Checker).Undone, map[string]counted{"unused": {unused().Calm(6000), 0}, "used": {used().Calm(6000), 1}})
 }

@@ -26,14 +26,12 @@ import (
 //
 // The check needs Header.Watched, Header.Reliable and Header.Prompt, because a SET that arrives
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
-// the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
+// the keys of tickets and lock sets, [Checker.Leaks] describes which client is responsible, and from when.
 //
 // A key is exempt if the responsible client crashed during its time for cleanup. That time starts
 // when the client releases the lock or uses the ticket. For a failed attempt, it starts one TTL
 // before the key was set, because the request may have been in flight during the crash.
-func Undone(h *history.History) check.Findings { return newIndex(h).undone() }
-
-func (x *index) undone() (left check.Findings) {
+func (x *Checker) Undone() (left check.Findings) {
 	prompt := need{x.Prompt, "a request can arrive twice, or after its key has expired"}
 	outlivesLimit := need{x.MaxTTL > leakTimeouts*x.Timeout, "a key expires before its rollback is due"}
 	if x.lacks(x.watched(), x.reliable(), prompt, outlivesLimit, need{x.Calm >= 0, unfinished}) {
@@ -75,9 +73,9 @@ type lockEnd struct {
 	held bool // the lock was never released, so its keys may stay until they expire
 }
 
-// cleanupRules applies the rules of [Undone] to single keys.
+// cleanupRules applies the rules of [Checker.Undone] to single keys.
 type cleanupRules struct {
-	*index
+	*Checker
 	lockEnds  map[string]lockEnd       // by token
 	delayEnds map[string]time.Duration // by token; see delayedUntil
 	graceEnd  func(*history.Key) time.Duration
@@ -85,7 +83,7 @@ type cleanupRules struct {
 	obstacles map[link]history.Spans // the cache of obstaclesOn
 }
 
-func (x *index) cleanupRules() *cleanupRules {
+func (x *Checker) cleanupRules() *cleanupRules {
 	lockEnds := map[string]lockEnd{}
 	for i := range x.HoldIntervals {
 		b := &x.HoldIntervals[i]
@@ -93,7 +91,7 @@ func (x *index) cleanupRules() *cleanupRules {
 		lockEnds[b.Token] = lockEnd{over: max(end.over, b.To, b.Released), held: end.held || b.Released == 0}
 	}
 	return &cleanupRules{
-		index: x, lockEnds: lockEnds, delayEnds: x.delayedUntil(), graceEnd: x.graceEnds(),
+		Checker: x, lockEnds: lockEnds, delayEnds: x.delayedUntil(), graceEnd: x.graceEnds(),
 		dutyFor: x.duties(), obstacles: map[link]history.Spans{},
 	}
 }
@@ -154,7 +152,7 @@ func (r *cleanupRules) obstaclesOn(l link) history.Spans {
 }
 
 // stopsDeletes reports whether a fault of a node or its network can keep a delete from being executed.
-func (x *index) stopsDeletes(fault string) bool {
+func (x *Checker) stopsDeletes(fault string) bool {
 	switch fault {
 	case plan.Slow, plan.DropReply:
 		// Requests still arrive. A real connection, however, must be replaced after a timeout, and
@@ -170,7 +168,7 @@ func (x *index) stopsDeletes(fault string) bool {
 // delayedUntil returns, for each token whose attempt the loss guard delayed, when its call returned.
 // Until then the key is in use, although the client does not hold the lock. A token counts as delayed
 // if it is on a quorum of nodes, or is extended, without a grant.
-func (x *index) delayedUntil() map[string]time.Duration {
+func (x *Checker) delayedUntil() map[string]time.Duration {
 	if x.LossWindow == 0 {
 		return nil
 	}

@@ -57,7 +57,7 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 		{"messages may be doubled", 0, prompt().With(func(h *history.Header) { h.Prompt = false }).Keeps(10, 1, 1, "x", 3010).Calm(9000)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.left, plancheck.Undone(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.left, plancheck.NewChecker(&test.s.History).Undone().Count, "%v", test.s)
 		})
 	}
 }
@@ -83,7 +83,7 @@ func TestARollbackOnAHealthyLinkTakesThreeNodeTimeoutsAtMost(t *testing.T) {
 		{name: "after a fault of another node", before: afterFault(2, 1000), deleted: 2151, left: 1},
 	} {
 		s := test.before.Keeps(2000, 1, 1, "x", 5000).Deletes(test.deleted, 1, "x", "x").Calm(9000)
-		require.Equal(t, test.left, plancheck.Undone(&s.History).Count, "%s: %v", test.name, s)
+		require.Equal(t, test.left, plancheck.NewChecker(&s.History).Undone().Count, "%s: %v", test.name, s)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestOnlyAFaultThatStopsTheDeleteExcusesAnOrphan(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			s := prompt().Keeps(10, 1, 1, "x", 3010).Fault(20, test.fault, test.node, test.client).Calm(9000)
 			s.Backend = test.backend
-			require.Equal(t, test.left, plancheck.Undone(&s.History).Count, "%v", s)
+			require.Equal(t, test.left, plancheck.NewChecker(&s.History).Undone().Count, "%v", s)
 		})
 	}
 }
@@ -115,7 +115,7 @@ func TestAClientMustNotReportItsOwnOrphanAsAHolder(t *testing.T) {
 	about := func(s *story.Story) int {
 		s.Fault(50, "late-deliver", 1, 0).Heals(90, "late-deliver", 1, 0).
 			Keeps(100, 1, 1, "x", 3100).Asks(200, 1).Fails(210, 1, history.IsHeld, 1)
-		return plancheck.Skip(&s.History).Wrong.Count
+		return plancheck.NewChecker(&s.History).Skip().Wrong.Count
 	}
 	require.Equal(t, 1, about(prompt()))
 	require.Equal(t, 0, about(prompt().With(func(h *history.Header) { h.Prompt = false })))

@@ -10,12 +10,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// Upkeeps finds locks with keep-alive that were not extended in time. An automatic extension must
-// begin at most a third of the TTL after the previous extension, even if that extension failed. The
-// check applies only to simulated time. It skips periods in which the client had a fault, and locks
-// whose keep-alive has a limit.
-func Upkeeps(h *history.History) check.Findings { return newIndex(h).upkeep() }
-
 // An upkeep records the extensions of a lock with keep-alive.
 type upkeep struct {
 	*history.Event                // the Renews event that started the keep-alive
@@ -24,7 +18,11 @@ type upkeep struct {
 	ended          time.Duration  // the time of the Release or Lost event, or 0
 }
 
-func (x *index) upkeep() (wrong check.Findings) {
+// Upkeeps finds locks with keep-alive that were not extended in time. An automatic extension must
+// begin at most a third of the TTL after the previous extension, even if that extension failed. The
+// check applies only to simulated time. It skips periods in which the client had a fault, and locks
+// whose keep-alive has a limit.
+func (x *Checker) Upkeeps() (wrong check.Findings) {
 	if x.lacks(x.exact()) {
 		return check.Findings{}
 	}
@@ -61,7 +59,7 @@ func (x *index) upkeep() (wrong check.Findings) {
 }
 
 // crashTimes returns the times of each client's crashes.
-func (x *index) crashTimes() overlays[int] {
+func (x *Checker) crashTimes() overlays[int] {
 	of := overlays[int]{}
 	for i := range x.Events {
 		if e := &x.Events[i]; e.Kind == history.Crash {
@@ -73,7 +71,7 @@ func (x *index) crashTimes() overlays[int] {
 }
 
 // upkeeps returns the locks with keep-alive that were released or reported lost.
-func (x *index) upkeeps() (all []*upkeep) {
+func (x *Checker) upkeeps() (all []*upkeep) {
 	of := map[history.Holding]*upkeep{}
 	for i := range x.Events {
 		e := &x.Events[i]

@@ -34,7 +34,7 @@ func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
 		{"in real time", 0, alive().With(inRealTime).Loses(800, 1, "a")},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Upkeeps(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Upkeeps().Count, "%v", test.s)
 		})
 	}
 }
@@ -76,7 +76,7 @@ func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 		{"only an earlier extension had a quorum", 1, lagging(4).Misses(500, 5, 1, "a").Repairs(501, 5)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Heals(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Heals().Count, "%v", test.s)
 		})
 	}
 }
@@ -113,7 +113,7 @@ func TestANodeThatAnswersIsUsed(t *testing.T) {
 		{"nodes were not watched", 0, granted(4, 4, nothing).With(func(h *history.Header) { h.Watched = false })},
 	} {
 		t.Run(test.story, func(t *testing.T) {
-			require.Equal(t, test.wrong, plancheck.Absences(&test.s.History).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.History).Absences().Count, "%v", test.s)
 		})
 	}
 }

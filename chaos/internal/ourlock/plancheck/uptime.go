@@ -11,16 +11,16 @@ import (
 const uptimeError = time.Second
 
 // minUptimeToExtend returns the uptime that a node needs for its vote to count for an extension.
-func (x *index) minUptimeToExtend() time.Duration { return min(time.Second, x.RestartGuard) }
+func (x *Checker) minUptimeToExtend() time.Duration { return min(time.Second, x.RestartGuard) }
 
 // reportsAt returns the time by which a node certainly reports at least the given uptime. start is
 // the node's Started event.
-func (x *index) reportsAt(start *history.Event, uptime time.Duration) time.Duration {
+func (x *Checker) reportsAt(start *history.Event, uptime time.Duration) time.Duration {
 	return start.At + x.withDrift(uptime+uptimeError)
 }
 
 // oldEnough removes the nodes that may report less than the given uptime at some time during s.
-func (x *index) oldEnough(nodes []int, s history.Span, uptime time.Duration) []int {
+func (x *Checker) oldEnough(nodes []int, s history.Span, uptime time.Duration) []int {
 	return slices.DeleteFunc(nodes, func(node int) bool {
 		start := x.lastStart(node, s.To)
 		return start != nil && x.reportsAt(start, uptime) >= s.From
@@ -28,7 +28,7 @@ func (x *index) oldEnough(nodes []int, s history.Span, uptime time.Duration) []i
 }
 
 // lastStart returns the node's last Started event up to the given time, or nil.
-func (x *index) lastStart(node int, at time.Duration) *history.Event {
+func (x *Checker) lastStart(node int, at time.Duration) *history.Event {
 	for _, e := range slices.Backward(x.starts) {
 		if e.Node == node && e.At <= at {
 			return e
@@ -39,7 +39,7 @@ func (x *index) lastStart(node int, at time.Duration) *history.Event {
 
 // quorumVotesAt returns the earliest time, not before the argument now, at which a quorum of nodes
 // certainly reports the minimum uptime, if no node restarts again.
-func (x *index) quorumVotesAt(now time.Duration) time.Duration {
+func (x *Checker) quorumVotesAt(now time.Duration) time.Duration {
 	if len(x.starts) == 0 {
 		return now
 	}
@@ -56,12 +56,12 @@ func (x *index) quorumVotesAt(now time.Duration) time.Duration {
 // isYoung reports whether the restart guard must still reject the node's vote at the given time.
 // It returns false if the node's clock was stepped since its start, because the node then reports
 // a wrong uptime. Only the loss guard protects against that fault.
-func (x *index) isYoung(node int, at time.Duration) bool {
+func (x *Checker) isYoung(node int, at time.Duration) bool {
 	start := x.lastStart(node, at)
 	return start != nil && at < start.Until-deadlineRounding && !x.HasMaskedStep(node, history.Span{From: start.At, To: at})
 }
 
-func (x *index) allNodes() []int {
+func (x *Checker) allNodes() []int {
 	nodes := make([]int, x.Nodes)
 	for i := range nodes {
 		nodes[i] = i + 1

@@ -32,14 +32,14 @@ func TestYoungNodesExcuseAnOutageOnlyWhileTheyAreNeeded(t *testing.T) {
 		"an extension within the guard":       {1, held().Extends(2030, history.NoQuorum, 2025)},
 		"a release":                           {1, held().Released(1960, history.NoQuorum, 1950)},
 	} {
-		require.Equal(t, test.wrong, plancheck.Outages(&test.s.Ends(9000, 0).History).Count, name)
+		require.Equal(t, test.wrong, plancheck.NewChecker(&test.s.Ends(9000, 0).History).Outages().Count, name)
 	}
 }
 
 func TestYoungNodesExcuseAnIdleWaiterOnlyWhileTheyAreNeeded(t *testing.T) {
 	idle := func(from int, young ...int) int {
 		s := guarded().Starts(0, young...).Asks(from, 1).Fails(from+900, 1, history.Context, 0)
-		return plancheck.Idle(&s.Ends(9000, 0).History).Count
+		return plancheck.NewChecker(&s.Ends(9000, 0).History).Idle().Count
 	}
 	require.Zero(t, idle(100, 1, 2, 3))
 	require.Equal(t, 1, idle(100, 1, 2))
@@ -50,7 +50,7 @@ func TestRecoveryAfterTheFaultsWaitsForAQuorumOfOldNodes(t *testing.T) {
 	stuck := func(granted int, young ...int) int {
 		s := guarded().With(func(h *history.Header) { h.RestartGuard, h.MinUptime = ms(3000), ms(3032) })
 		s.Starts(0, young...).Healed(0).Asks(0, 1).Holds(granted, 1, "a", granted+900)
-		return plancheck.Liveness(&s.Ends(9000, 0).History).Stuck.Count
+		return plancheck.NewChecker(&s.Ends(9000, 0).History).Liveness().Stuck.Count
 	}
 	require.Zero(t, stuck(4572, 1, 2, 3))
 	require.Equal(t, 1, stuck(4573, 1, 2, 3))
@@ -61,7 +61,7 @@ func TestARunWithoutDataLossDuringAHoldIsInconclusive(t *testing.T) {
 	missing := func(fault string, at int) []string {
 		s := story.New().With(func(h *history.Header) { h.Forget = []string{"restart-forget"} })
 		s.Asks(0, 1).Holds(10, 1, "a", 900).Fault(at, fault, 1, 0).Heals(at+10, fault, 1, 0)
-		return plancheck.Honesty(&s.Ends(3000, 0).History, history.Floors{LossesWhileHeld: 1})
+		return plancheck.Judge(&s.Ends(3000, 0).History, history.Floors{LossesWhileHeld: 1}).Missing
 	}
 	require.Empty(t, missing("restart-forget", 500))
 	require.Len(t, missing("restart-forget", 950), 1)

@@ -13,9 +13,7 @@ import (
 //
 // Unlike the overlap check, this check needs no second client to hold the lock at the right moment.
 // It needs simulated time and Header.Watched.
-func YoungVotes(h *history.History) check.Findings { return newIndex(h).youngVotes() }
-
-func (x *index) youngVotes() (wrong check.Findings) {
+func (x *Checker) YoungVotes() (wrong check.Findings) {
 	if x.lacks(x.exact(), x.watched(), x.guardedRestart()) {
 		return check.Findings{}
 	}
@@ -36,7 +34,7 @@ func (x *index) youngVotes() (wrong check.Findings) {
 
 // voters returns a function that lists the nodes that stored a lock's key before its grant, at a
 // time when the restart guard allowed them to vote.
-func (x *index) voters() func(*history.HoldInterval) map[int]bool {
+func (x *Checker) voters() func(*history.HoldInterval) map[int]bool {
 	votes := map[string][]*history.Event{} // by token
 	for i := range x.Events {
 		e := &x.Events[i]

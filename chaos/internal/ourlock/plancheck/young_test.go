@@ -38,7 +38,7 @@ func TestAGrantNeedsAQuorumOfNodesThatAreOldEnough(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			h := &test.s.Asks(400, 1).Holds(1200, 1, "a", 1400).Releases(1350, 1, "a").Ends(3000, 0).InOrder().History
-			require.Equal(t, test.wrong, plancheck.YoungVotes(h).Count, "%v", test.s)
+			require.Equal(t, test.wrong, plancheck.NewChecker(h).YoungVotes().Count, "%v", test.s)
 			require.Equal(t, test.wrong, judgedBy(h, plancheck.CheckYoungVote))
 		})
 	}

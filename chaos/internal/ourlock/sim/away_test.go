@@ -79,7 +79,7 @@ func TestARedialWaitsForASilentServer(t *testing.T) {
 	}
 }
 
-// plancheck.Graces cannot demand this by itself, because a history does not say whether its clients have the rule
+// The check Graces cannot demand this by itself, because a history does not say whether its clients have the rule
 // Away. The test therefore shows it each period of loading as a part of the restart.
 func TestTheGraceCountsFromTheEndOfLoading(t *testing.T) {
 	maker, _ := catalog.Named("long-holds")
@@ -97,13 +97,13 @@ func TestTheGraceCountsFromTheEndOfLoading(t *testing.T) {
 
 		var h *history.History
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { h = sim.Run(t, &p, seed) })
-		require.Zero(t, plancheck.Undone(h), "seed %d", seed)
+		require.Zero(t, plancheck.NewChecker(h).Undone(), "seed %d", seed)
 
 		for i := range h.Events {
 			if e := &h.Events[i]; e.Fault == plan.ErrorReply {
 				e.Fault = plan.Kill
 			}
 		}
-		require.Zero(t, plancheck.Graces(h), "seed %d", seed)
+		require.Zero(t, plancheck.NewChecker(h).Graces(), "seed %d", seed)
 	}
 }

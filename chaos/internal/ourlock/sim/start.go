@@ -22,18 +22,12 @@ func Start(ctx context.Context, job Job, onResult func(Result)) error {
 	if err != nil {
 		return err
 	}
-	return StartProgram(ctx, program, nil, job, onResult)
-}
-
-// StartProgram is like Start, but runs the given program, which must import this package. It adds
-// env to the program's environment.
-func StartProgram(ctx context.Context, program string, env []string, job Job, onResult func(Result)) error {
 	data, err := json.Marshal(job)
 	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, program)
-	cmd.Env = append(append(os.Environ(), env...), reexec.Variable(workerRole, ""))
+	cmd.Env = append(os.Environ(), reexec.Variable(workerRole, ""))
 	cmd.Stdin = bytes.NewReader(data)
 	cmd.WaitDelay = time.Second
 	var errs process.Tail // collects stderr, and the lines of stdout that are not results

@@ -8,9 +8,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 )
 
-// An index adds the data that the checks of our client need to a [check.Index], and collects their
+// A Checker adds the data that the checks of our client need to a [check.Index], and collects their
 // results.
-type index struct {
+type Checker struct {
 	*check.Index
 	starts    []*history.Event // the Started events, in time order
 	disrupted disruptions
@@ -18,20 +18,23 @@ type index struct {
 	interrupts map[int]string // the interrupt marks, by call number
 	skipsHeld  map[int]bool   // the calls with the option SkipHeld, by number
 
-	// These maps are built on first use. All checks share them, and must not modify them.
+	// These values are built on first use. All checks share them, and must not modify them.
 	keysByToken  func() map[string][]history.Key
 	ticketDuties func() map[string]duty
+	ends         func() *ends
 
 	results []checked // the results of the checks that have run
 	skipped string    // why the running check does not apply; see lacks
 }
 
-func newIndex(h *history.History) *index {
-	x := &index{Index: check.NewIndex(h), interrupts: map[int]string{}, skipsHeld: map[int]bool{}}
+// NewChecker returns a checker for h, which must not change while the checker is in use.
+func NewChecker(h *history.History) *Checker {
+	x := &Checker{Index: check.NewIndex(h), interrupts: map[int]string{}, skipsHeld: map[int]bool{}}
 
 	x.disrupted = newDisruptions(x.Intervals)
 	x.keysByToken = sync.OnceValue(x.groupKeysByToken)
 	x.ticketDuties = sync.OnceValue(x.findTicketDuties)
+	x.ends = sync.OnceValue(x.findEnds)
 
 	for i := range x.Events {
 		switch e := &x.Events[i]; {
@@ -46,7 +49,7 @@ func newIndex(h *history.History) *index {
 	return x
 }
 
-func (x *index) groupKeysByToken() map[string][]history.Key {
+func (x *Checker) groupKeysByToken() map[string][]history.Key {
 	by := map[string][]history.Key{}
 	for _, k := range x.Keys() {
 		by[k.Token] = append(by[k.Token], k)
@@ -55,7 +58,7 @@ func (x *index) groupKeysByToken() map[string][]history.Key {
 }
 
 // callOf returns the acquire call of a hold interval, or a zero Call if the call is unknown.
-func (x *index) callOf(b *history.HoldInterval) history.Call {
+func (x *Checker) callOf(b *history.HoldInterval) history.Call {
 	if c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client}); c != nil {
 		return *c
 	}
@@ -64,7 +67,7 @@ func (x *index) callOf(b *history.HoldInterval) history.Call {
 
 // sinceAcquire returns the span from the acquire call of e's lock to e. The span starts with the
 // run if the lock is unknown.
-func (x *index) sinceAcquire(e *history.Event) history.Span {
+func (x *Checker) sinceAcquire(e *history.Event) history.Span {
 	if b := x.HoldIntervalOf(e); b != nil {
 		return history.Span{From: x.callOf(b).From, To: e.At}
 	}
@@ -72,16 +75,16 @@ func (x *index) sinceAcquire(e *history.Event) history.Span {
 }
 
 // lease returns how long a key of the longest TTL in use may live.
-func (x *index) lease() time.Duration { return x.withDrift(x.MaxTTL) }
+func (x *Checker) lease() time.Duration { return x.withDrift(x.MaxTTL) }
 
 // withDrift returns how long d lasts on the slowest clock that assumption A1 allows.
-func (x *index) withDrift(d time.Duration) time.Duration {
+func (x *Checker) withDrift(d time.Duration) time.Duration {
 	return d + time.Duration(float64(d)*x.Drift)
 }
 
 // calm returns a function that reports whether the nodes, the network and the given client were all
 // free of faults from s.From-before to s.To.
-func (x *index) calm(before time.Duration) func(client int, s history.Span) bool {
+func (x *Checker) calm(before time.Duration) func(client int, s history.Span) bool {
 	nodeFaults := x.NodeFaults()
 	_, faultsOf := x.clientFaults()
 	return func(client int, s history.Span) bool {
@@ -95,7 +98,7 @@ type link struct{ node, client int }
 
 // healthyNodes returns a function that lists the nodes that a client could reach without a fault
 // from s.From-before to s.To. The list is empty if the client itself had a fault in that time.
-func (x *index) healthyNodes(before time.Duration) func(client int, s history.Span) []int {
+func (x *Checker) healthyNodes(before time.Duration) func(client int, s history.Span) []int {
 	faults := overlays[link]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
@@ -135,7 +138,7 @@ func (o overlays[K]) sort() {
 
 // clientFaults returns the spans of the faults that affect only a client, both combined and grouped
 // by client.
-func (x *index) clientFaults() (all *history.Overlay, of overlays[int]) {
+func (x *Checker) clientFaults() (all *history.Overlay, of overlays[int]) {
 	all, of = &history.Overlay{}, overlays[int]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
