@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // flaws are the bugs of a small Redlock implementation. The zero value is a correct lock.
@@ -54,7 +54,7 @@ type flawedLocker struct {
 func (l *flawedLocker) Close() error { return nil }
 
 func (l *flawedLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
-	if err := inject.Sleep(ctx, l.slowStart); err != nil {
+	if err := wait.For(ctx, l.slowStart); err != nil {
 		return nil, err
 	}
 	lock := &flawedLock{flawedLocker: l, name: name, token: rand.Text(), until: time.Now().Add(ttl*98/100 + l.claimsTooMuch)}
@@ -152,7 +152,7 @@ func (l *flawedLock) Release(ctx context.Context) error {
 	} else {
 		l.deleteOwnKeys(ctx)
 	}
-	return inject.Sleep(ctx, l.slowRelease)
+	return wait.For(ctx, l.slowRelease)
 }
 
 func (l *flawedLock) deleteOwnKeys(ctx context.Context) {

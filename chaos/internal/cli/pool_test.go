@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // runsLasting returns a scenario for each number of seconds, which is also its name.
@@ -28,7 +28,7 @@ func sleeper() executor {
 	began := time.Now()
 	return func(ctx context.Context, r *scenarioRun, log io.Writer) execution {
 		fmt.Fprintf(log, "%s starts at %v\n", r.name, time.Since(began))
-		return execution{err: inject.Sleep(ctx, r.usualLength())}
+		return execution{err: wait.For(ctx, r.usualLength())}
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
 	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
-	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // expire tests lock expiry, which the workload's short holds never reach. The first client extends
@@ -20,7 +20,7 @@ import (
 // lock expired and whether the test completed.
 func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	one, other := r.clients[0].Load(), r.clients[1].Load()
-	_ = inject.Sleep(ctx, poll) // separates this test from the earlier holds
+	_ = wait.For(ctx, poll) // separates this test from the earlier holds
 	var first, second *hold
 	start := r.Log.Now()
 	if !r.until(ctx, r.Recovery, func() bool { first = one.try(r.Recovery); return first != nil }) {
@@ -29,10 +29,10 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	}
 	if first.job != nil {
 		first.check()
-		_ = inject.Sleep(ctx, r.ttl*3/5) // most commands extend their lock within half of the TTL
+		_ = wait.For(ctx, r.ttl*3/5) // most commands extend their lock within half of the TTL
 		first.job.stop()
 		one.record(history.Event{Kind: history.Stall})
-	} else if inject.Sleep(ctx, r.ttl/4) == nil {
+	} else if wait.For(ctx, r.ttl/4) == nil {
 		_ = first.extend() // the history has the result
 	}
 
@@ -48,7 +48,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		one.record(history.Event{Kind: history.Wake})
 	} else if second != nil {
 		if _ = first.extend(); !first.lost {
-			_ = inject.Sleep(ctx, r.ttl/100) // otherwise the overlap would be too short to record
+			_ = wait.For(ctx, r.ttl/100) // otherwise the overlap would be too short to record
 		}
 	}
 	first.release()
@@ -83,7 +83,7 @@ func (h *hold) notExpired() (_ check.Status, detail string) {
 // and ensures that a hold has a nonzero length.
 func (c *client) try(timeout time.Duration) *hold {
 	h := c.acquire(false, timeout)
-	_ = inject.Sleep(c.ctx, c.ttl/100)
+	_ = wait.For(c.ctx, c.ttl/100)
 	return h
 }
 

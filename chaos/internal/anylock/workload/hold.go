@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // maxValidity caps a validity, because a driver may report "forever" as the largest duration.
@@ -111,7 +111,7 @@ func (h *hold) update(end time.Duration, extendEarly bool) {
 	for !h.lost {
 		write := h.eventOf(history.Write)
 		h.unlessCrashed(func() { write.Based = h.store.Access(h.eventOf(history.Read)).Version })
-		if inject.Sleep(h.ctx, min(end-h.Log.Now(), h.ttl/4)) != nil || !h.check() {
+		if wait.For(h.ctx, min(end-h.Log.Now(), h.ttl/4)) != nil || !h.check() {
 			return
 		}
 		h.waitWhilePaused()
@@ -130,7 +130,7 @@ func (h *hold) update(end time.Duration, extendEarly bool) {
 // or the given time has come.
 func (h *hold) keep(end time.Duration) {
 	for h.extend() != nil && h.RetryExtend && !h.lost {
-		if inject.Sleep(h.ctx, h.ttl/20) != nil || !h.check() || h.Log.Now() >= end {
+		if wait.For(h.ctx, h.ttl/20) != nil || !h.check() || h.Log.Now() >= end {
 			return
 		}
 	}
@@ -138,7 +138,7 @@ func (h *hold) keep(end time.Duration) {
 
 // watch keeps a command's job running until the given time, and throughout a pause.
 func (h *hold) watch(end time.Duration) {
-	for last := h.lost; !last && inject.Sleep(h.ctx, poll) == nil; {
+	for last := h.lost; !last && wait.For(h.ctx, poll) == nil; {
 		last = h.paused() == nil && (h.Log.Now() >= end || h.over.Load())
 		last = !h.check() || last
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
 	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 const (
@@ -144,12 +145,12 @@ func withClients(ctx context.Context, config Config, f func(*run, context.Contex
 			r.closers.Go(c.close)
 		}
 	}
-	return r, cmp.Or(wait(context.WithoutCancel(ctx), 0, &r.closers, &r.workers), err)
+	return r, cmp.Or(waitForAll(context.WithoutCancel(ctx), 0, &r.closers, &r.workers), err)
 }
 
 func (r *run) run(ctx context.Context) error {
 	warmUp := r.WarmUp()
-	if err := inject.Sleep(ctx, warmUp); err != nil {
+	if err := wait.For(ctx, warmUp); err != nil {
 		return err
 	}
 
@@ -177,7 +178,7 @@ func (r *run) run(ctx context.Context) error {
 	healed := r.Log.Now()
 	recovered := r.until(ctx, r.Recovery, func() bool { return time.Duration(r.lastGrant.Load()) > healed })
 	r.over.Store(true)
-	if err := wait(ctx, 3*r.Recovery, &r.workers); err != nil { // time to acquire, extend and release
+	if err := waitForAll(ctx, 3*r.Recovery, &r.workers); err != nil { // time to acquire, extend and release
 		return err
 	}
 	r.result = Result{Expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"}, ExpiryStart: r.Log.Now()}
@@ -185,7 +186,7 @@ func (r *run) run(ctx context.Context) error {
 		r.result.Expiry.Detail = "-skip-expiry is set, so a holder that hangs may keep the lock forever"
 	} else if recovered {
 		r.workers.Go(func() { r.result.Expiry.Status, r.result.Expiry.Detail = r.expire(ctx) })
-		if err := wait(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // exceeds all timeouts in expire
+		if err := waitForAll(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // exceeds all timeouts in expire
 			return err
 		}
 	}
@@ -197,7 +198,7 @@ func (r *run) run(ctx context.Context) error {
 // or ctx ends.
 func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) bool {
 	for end := r.Log.Now() + limit; !done(); {
-		if r.Log.Now() >= end || inject.Sleep(ctx, poll) != nil {
+		if r.Log.Now() >= end || wait.For(ctx, poll) != nil {
 			return false
 		}
 	}
@@ -206,9 +207,9 @@ func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) 
 
 var errHung = fmt.Errorf("a call to the driver has not returned %v after its context ended", hangAfter)
 
-// wait waits for the groups, which should finish within d. It returns errHung if they take
+// waitForAll waits for the groups, which should finish within d. It returns errHung if they take
 // hangAfter longer, or the cause of ctx if ctx ends first.
-func wait(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error {
+func waitForAll(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error {
 	done := make(chan struct{})
 	go func() {
 		for _, g := range groups {

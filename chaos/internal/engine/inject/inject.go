@@ -45,7 +45,7 @@ const maxDelay = 4
 // length.
 func (r *Schedule) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return Sleep(ctx, r.Plan.Length) })
+	g.Go(func() error { return wait.For(ctx, r.Plan.Length) })
 	start, ends := r.Log.Now(), make([]ending, len(r.Plan.Steps))
 	for i := range ends {
 		ends[i].known = make(chan struct{})
@@ -68,7 +68,7 @@ type ending struct {
 // step runs step i. Each target has its own goroutine in g, so that an error ends the run at once.
 func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start time.Duration, ends []ending) {
 	s := &r.Plan.Steps[i]
-	if Sleep(ctx, s.At) != nil {
+	if wait.For(ctx, s.At) != nil {
 		return
 	}
 	at := s.At + r.late(ends, s)
@@ -76,7 +76,7 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 		return
 	}
 
-	if (s.IfHeld || r.Await != nil) && Sleep(ctx, start+at-r.Log.Now()) != nil {
+	if (s.IfHeld || r.Await != nil) && wait.For(ctx, start+at-r.Log.Now()) != nil {
 		return
 	}
 	switch {
@@ -117,7 +117,7 @@ func (r *Schedule) late(ends []ending, s *plan.Step) (late time.Duration) {
 
 // episode applies the step's fault to one target, starting at the given time.
 func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at time.Duration) error {
-	if Sleep(ctx, at-r.Log.Now()) != nil {
+	if wait.For(ctx, at-r.Log.Now()) != nil {
 		return nil // Run reports the cause
 	}
 	e := history.Event{Kind: history.Fault, Fault: s.Fault, Node: target, Size: new(s.Size())}
@@ -132,7 +132,7 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 	if err != nil {
 		return fmt.Errorf("%s of %d: %w", s.Fault, target, err)
 	}
-	_ = Sleep(ctx, s.For) // end the fault even if the run is cancelled
+	_ = wait.For(ctx, s.For) // end the fault even if the run is cancelled
 	end()
 	e.Kind, e.Size = history.Heal, nil
 	r.Log.Add(e)
@@ -142,12 +142,4 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 func ofClients(s *plan.Step) bool {
 	fault, _ := plan.Find(s.Fault)
 	return fault.On.OfClients()
-}
-
-// Sleep returns nil after d, or the cause of ctx if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	if d <= 0 { // in a synctest bubble, a timer that is already due can crash the race detector
-		return context.Cause(ctx)
-	}
-	return wait.For(ctx, d)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic/worker"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // attack injects the plan's faults and returns when the plan's Length has passed.
@@ -38,7 +39,7 @@ func (r *run) holder(ctx context.Context, of []int) []int {
 				return []int{e.Client}
 			}
 		}
-		if inject.Sleep(ctx, 5*time.Millisecond) != nil {
+		if wait.For(ctx, 5*time.Millisecond) != nil {
 			break
 		}
 	}

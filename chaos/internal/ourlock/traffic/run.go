@@ -14,11 +14,11 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/cluster"
-	"github.com/quorumlock/redlock/chaos/internal/engine/inject"
 	"github.com/quorumlock/redlock/chaos/internal/engine/plan"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic/clientprocess"
 	"github.com/quorumlock/redlock/chaos/internal/ourlock/traffic/worker"
 	"github.com/quorumlock/redlock/internal/testbed/stall"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // A run holds the state of executing one plan, or a series of plans in a soak.
@@ -157,7 +157,7 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 func (r *run) calm(ctx context.Context) error {
 	r.Log.Add(history.Event{Kind: history.Calm})
 	for _, d := range []time.Duration{r.clean(), r.keyLife()} {
-		if err := inject.Sleep(ctx, d); err != nil {
+		if err := wait.For(ctx, d); err != nil {
 			return err
 		}
 		r.cluster.Inspect(ctx, r.Plan.LockNames())
