@@ -1,6 +1,7 @@
 package report
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,10 +24,8 @@ type checkList struct {
 
 // A checkRow has the checks that had the same status and detail in the same phases.
 type checkRow struct {
-	Status check.Status
-	Phases string // such as "1a and 1b"
-	Names  []string
-	Detail string
+	check.Outcome        // see grouped
+	Phases        string // such as "1a and 1b"
 }
 
 // combine merges the outcomes of the phases. A check whose status differs between the phases has a row
@@ -34,20 +33,24 @@ type checkRow struct {
 func combine(phases []phaseChecks) *checkList {
 	list := &checkList{}
 	for _, status := range []check.Status{check.Failed, check.Inconclusive, check.Passed} {
+		byPhases := map[string][]check.Outcome{}
 		for _, name := range namesWith(phases, status) {
-			list.add(rowOf(phases, name, status))
+			row := rowOf(phases, name, status)
+			byPhases[row.Phases] = append(byPhases[row.Phases], row.Outcome)
 			if !list.isMade(name) {
-				list.Worst = append(list.Worst, check.Outcome{Name: name, Status: status})
+				list.Worst = append(list.Worst, row.Outcome)
+			}
+		}
+
+		for _, names := range slices.Sorted(maps.Keys(byPhases)) {
+			for _, group := range grouped(byPhases[names]) {
+				list.Rows = append(list.Rows, checkRow{group, names})
 			}
 		}
 	}
 
-	last := phases[len(phases)-1]
-	for _, o := range last.outcomes {
-		if !list.isMade(o.Name) {
-			list.Skipped = append(list.Skipped, o)
-		}
-	}
+	last := slices.Clone(phases[len(phases)-1].outcomes)
+	list.Skipped = slices.DeleteFunc(last, func(o check.Outcome) bool { return list.isMade(o.Name) })
 	return list
 }
 
@@ -77,18 +80,7 @@ func rowOf(phases []phaseChecks, name string, status check.Status) checkRow {
 			details = append(details, p.phase+": "+detail)
 		}
 	}
-	return checkRow{Status: status, Phases: humanize.Listed(names), Names: []string{name}, Detail: strings.Join(details, "; ")}
-}
-
-// add appends the row, or adds its names to a row that is otherwise equal.
-func (l *checkList) add(row checkRow) {
-	for i := range l.Rows {
-		if r := &l.Rows[i]; r.Status == row.Status && r.Phases == row.Phases && r.Detail == row.Detail {
-			r.Names = append(r.Names, row.Names...)
-			return
-		}
-	}
-	l.Rows = append(l.Rows, row)
+	return checkRow{check.Outcome{Name: name, Status: status, Detail: strings.Join(details, "; ")}, humanize.Listed(names)}
 }
 
 func (l *checkList) isMade(name string) bool {
