@@ -22,6 +22,7 @@ func TestNothingIsExtendedAfterRelease(t *testing.T) {
 		upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d) + 1)) }
 		released := make(map[string]time.Time, rounds)
 		for i := range rounds {
+			c.clean(time.Second) // a key of the last round would leave this lock no node to spare
 			c.each(func(n *redlocktest.Node) { n.Slow(upTo(3 * time.Millisecond)) })
 			ctx, cancel := context.WithCancel(t.Context())
 			if i%4 == 0 {
