@@ -155,7 +155,7 @@ func TestADelayOfAMajorityIsInconclusiveUntilTheNodeTimeoutIsRaised(t *testing.T
 		s.Redlock.NodeTimeout = 50 * ms
 		r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil)})
 		assert.Equal(t, harness.Inconclusive, r.Verdict)
-		assert.Equal(t, 1, strings.Count(r.Reason, "no lock was granted during slow, so raise the node timeout above 500 ms"), r.Reason)
+		assert.Equal(t, 1, strings.Count(r.Reason, "slow allowed no grant, so raise the node timeout above 500 ms"), r.Reason)
 		assert.NotContains(t, r.Reason, "start later")
 
 		s.Redlock.NodeTimeout = 600 * ms

@@ -64,8 +64,11 @@ func newDefaultMode(f *flags) (mode, error) {
 
 // validateGuard returns an error if a guard is on and does not cover the TTL, or is too long.
 func validateGuard(flag string, guard, ttl time.Duration) error {
-	if guard != 0 && (guard < ttl || guard > maxGuard) {
-		return fmt.Errorf("%s %v, want from the longest TTL, which is %v, to %v", flag, guard, ttl, maxGuard)
+	switch {
+	case guard != 0 && guard < ttl:
+		return fmt.Errorf("%s %v is shorter than the longest TTL, %v; raise it, or set -ttl", flag, guard, ttl)
+	case guard > maxGuard:
+		return fmt.Errorf("%s %v, want at most %v", flag, guard, maxGuard)
 	}
 	return nil
 }

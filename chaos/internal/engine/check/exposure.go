@@ -109,7 +109,7 @@ func (x *Index) whyTimedOut(e *history.Episode) string {
 	if !isDelay || leavesQuorum || e.Size.By < x.Timeout || wasGranted {
 		return ""
 	}
-	return fmt.Sprintf("no lock was granted during %s, so raise the node timeout above %s", e.Fault, humanize.Length(e.Size.By))
+	return fmt.Sprintf("%s allowed no grant, so raise the node timeout above %s", e.Fault, humanize.Length(e.Size.By))
 }
 
 // needsNoHold reports whether an episode can break a lock that nobody holds.

@@ -86,6 +86,10 @@ func conditions(h *history.Header) (all []string) {
 	addRates("node", p.NodeRates)
 	addRates("client", p.ClientRates)
 
+	if hasNewNodes := h.Backend != "sim" && h.Backend != "urls"; hasNewNodes && h.MinUptime > 0 {
+		all = append(all, "new nodes, which do not vote for the first "+humanize.Length(h.MinUptime))
+	}
+
 	network := &p.Network
 	if network.Delay.Max > 0 {
 		all = append(all, "one-way latency of "+rangeOf(millis(network.Delay.Min), millis(network.Delay.Max)).format(length))

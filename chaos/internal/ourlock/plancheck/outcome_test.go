@@ -36,7 +36,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 		{quiet().With(realTime), "extension after release", check.Skipped, "^the backend does not record requests$"},
 		{quiet().With(onWire), "extension after release", check.Skipped, "^the backend does not record requests$"},
 		{quiet().With(onWire), "key repair", check.Skipped, "^the backend does not record requests$"},
-		{prompt().With(shortTTL).Asks(0, 1).Calm(9000), "rollback", check.Skipped, "^a key expires before its rollback is due$"},
+		{prompt().With(shortTTL).Asks(0, 1).Calm(9000), "rollback", check.Skipped, "^the TTL is at most three node timeouts$"},
 		{quiet(), "fencing tokens", check.Skipped, "did not use"},
 		{quiet(), "tickets", check.Skipped, "did not use"},
 		{quiet(), "lost updates", check.Skipped, "^no writes$"},

@@ -32,8 +32,8 @@ import (
 // when the client releases the lock or uses the ticket. For a failed attempt, it starts one TTL
 // before the key was set, because the request may have been in flight during the crash.
 func (x *Checker) Undone() (left check.Findings) {
-	prompt := need{x.Prompt, "a request can arrive twice, or after its key has expired"}
-	outlivesLimit := need{x.MaxTTL > leakTimeouts*x.Timeout, "a key expires before its rollback is due"}
+	prompt := need{x.Prompt, "requests can be duplicated, or the TTL is too short for the run's delays"}
+	outlivesLimit := need{x.MaxTTL > leakTimeouts*x.Timeout, "the TTL is at most three node timeouts"}
 	if x.lacks(x.watched(), x.reliable(), prompt, outlivesLimit, need{x.Calm >= 0, unfinished}) {
 		return check.Findings{}
 	}
