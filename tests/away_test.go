@@ -138,6 +138,24 @@ func TestANodeThatIsSilentAfterARestartIsAway(t *testing.T) {
 	}
 }
 
+// Each read times out long before the limit for a redial, so only the series of timeouts shows the outage.
+func TestANodeThatConnectsButAnswersNoReadIsAway(t *testing.T) {
+	withNetwork(t, 3, 2*ms, func(t *testing.T, n *network) {
+		lock := mustAcquire(t, n.client(t, nil), jobTTL)
+		standby := startStandby(t, n.client(t, nil))
+
+		answersAt := time.Now().Add(3 * time.Second)
+		n.setFault(func(p packet) fate {
+			if p.isLockCommand() {
+				return fate{delay: max(time.Until(answersAt), 0)}
+			}
+			return fate{}
+		})
+		restartEmpty(0, n.servers...)
+		requireTimeToStop(t, lock, standby)
+	})
+}
+
 func TestAHandshakeThatIsAlwaysSlowCausesNoGrace(t *testing.T) {
 	const handshake = 2 * time.Second
 	dialSlowly := func(ctx context.Context, _ int, dial dialFunc) (net.Conn, error) {

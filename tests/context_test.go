@@ -180,9 +180,12 @@ func TestALockContextEndsWithItsParentOrWithTheLock(t *testing.T) {
 		assert.Equal(t, context.Canceled, context.Cause(child))
 		assert.NoError(t, lock.Err())
 		assert.NoError(t, other.Err())
-		time.Sleep(time.Second)
-		assert.Equal(t, lock.Err(), context.Cause(other))
+
+		time.Sleep(900 * ms) // the lock is lost, but its keys have not expired, so no node reports anything
+
+		// Err would end the lock itself, so check the context first.
 		requireClass(t, redlock.ErrLost, context.Cause(other))
+		assert.Equal(t, lock.Err(), context.Cause(other))
 	})
 }
 

@@ -119,6 +119,13 @@ func TestAnEarlyLockIsValidFromBeforeItsLastRound(t *testing.T) {
 		waiter := c.wait(t.Context(), c.client(t, withoutDrift()))
 		queueNode, others := c.announce()
 		others[0].Delete(lockName) // the first round sets the key here, and a later round must renew it
+		c.setFault(func(p packet) fate {
+			if !p.toServer && c.servers[p.server] != others[0] {
+				return fate{delay: ms} // so that the first round counts the yes before the denials end it
+			}
+			return fate{}
+		})
+
 		time.Sleep(2 * farRoundTrip)
 		c.servers[queueNode].Delete(lockName)
 
