@@ -99,12 +99,12 @@ var lossMutants = []mutant{
 		trial: trial{"tests", "TestALockIsTrackedHoweverItWasAcquired"},
 	},
 	{
-		name: "tracking-ends-at-an-extension",
-		bug:  "an extension's write ends the tracking of the key",
+		name: "report-taken-for-an-echo",
+		bug:  "a report that arrives just before a failed extension's reply is ignored",
 		edits: []edit{{
-			file: "internal/lock/lockkey/extend.go",
-			old:  "tracks: t.tracked || !terms.Prolongs()",
-			new:  "tracks: !terms.Prolongs()",
+			file: "internal/redis/redisnode/conn_watches.go",
+			old:  "case c.pushed:",
+			new:  "case c.pushed && vote.Denies():",
 		}},
 		trial: trial{"tests", "TestALossAroundAnExtensionIsNotTakenForItsEcho"},
 	},

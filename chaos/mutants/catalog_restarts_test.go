@@ -132,13 +132,13 @@ var restartMutants = []mutant{
 		edits: []edit{{
 			file: "internal/lock/retry/redial.go",
 			old:  "w.silentSince = cmp.Or(w.silentSince, began)",
-			new:  "w.silentSince = max(w.silentSince, began)",
+			new:  "w.silentSince = began",
 		}, {
 			file: "internal/lock/retry/redial.go",
 			old:  `"cmp"`,
 			new:  "",
 		}},
-		trial: trial{"tests", "TestANodeThatIsSilentAfterARestartIsAway"},
+		trial: trial{"tests", "TestANodeThatConnectsButAnswersNoReadIsAway"},
 	},
 	{
 		name: "waiter-misses-an-earlier-outage",
