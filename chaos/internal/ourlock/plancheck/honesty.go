@@ -30,13 +30,6 @@ func (x *Checker) count(s *Stats) {
 	s.Activity = x.Activity()
 	s.Attempts = len(x.Calls)
 
-	s.Failed = map[string]int{}
-	for i := range x.Calls {
-		if c := &x.Calls[i]; c.Outcome == history.Refused {
-			s.Failed[c.Class]++
-		}
-	}
-
 	for i := range x.Events {
 		s.Work.Follow(&x.Events[i])
 		s.Mix.Follow(&x.Events[i])

@@ -18,7 +18,6 @@ func TestCallsAreCountedByTheirResult(t *testing.T) {
 	stats := plancheck.Judge(&s.History, history.Floors{}).Stats
 	require.Equal(t, 3, stats.Attempts)
 	require.Equal(t, 1, stats.Grants)
-	require.Equal(t, map[string]int{"no quorum": 1, "context": 1}, stats.Failed)
 }
 
 func TestTheMinimumActivityIncludesTheFeaturesOfOurClient(t *testing.T) {

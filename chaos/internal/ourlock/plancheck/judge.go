@@ -11,9 +11,8 @@ import (
 // Stats holds the statistics of a run.
 type Stats struct {
 	check.Activity
-	Attempts int            // acquire calls
-	Delayed  int            // grants with a bare quorum, after the loss guard's full delay
-	Failed   map[string]int // failed calls, by error class
+	Attempts int // acquire calls
+	Delayed  int // grants with a bare quorum, after the loss guard's full delay
 
 	Overlaps   int // pairs of overlapping hold intervals
 	Damage     check.Damage
