@@ -7,8 +7,8 @@ var fenceMutants = []mutant{
 		bug:  "a node issues its counter's value again",
 		edits: []edit{{
 			file: "internal/redis/redisnode/lua/acquire.lua",
-			old:  "or 0) + 1, least)",
-			new:  "or 0) + 0, least)",
+			old:  "(redis.call('HGET', KEYS[2], ARGV[3]) or 0) + 1",
+			new:  "tonumber(redis.call('HGET', KEYS[2], ARGV[3]) or 0)",
 		}},
 		trial: trial{"internal/redis/redisnode", "TestNodeConforms"},
 	},

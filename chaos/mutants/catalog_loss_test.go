@@ -85,16 +85,12 @@ var lossMutants = []mutant{
 		trial: trial{"tests", "TestAReportedLossOfTheOnlyKeyEndsTheLock"},
 	},
 	{
-		name: "tracking-starts-late",
-		bug:  "a key is not tracked until its first extension",
+		name: "tracking-never-starts",
+		bug:  "a holder does not ask the nodes to report changes to its key",
 		edits: []edit{{
-			file: "internal/lock/lockkey/doubt.go",
-			old:  "k.nodes().Members[i].Track(t.key, string(t.value), t)",
+			file: "lock.go",
+			old:  "l.key.Track()",
 			new:  "",
-		}, {
-			file: "internal/lock/lockkey/doubt.go",
-			old:  "for i := range trusted.Indexes {",
-			new:  "for range trusted.Indexes {",
 		}},
 		trial: trial{"tests", "TestALockIsTrackedHoweverItWasAcquired"},
 	},

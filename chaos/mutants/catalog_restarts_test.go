@@ -69,8 +69,12 @@ var restartMutants = []mutant{
 		bug:  "a holder does not learn of a loss from nodes that refuse writes",
 		edits: []edit{{
 			file: "repair.go",
-			old:  "doubted.Len() <= c.nodes.Spare()",
-			new:  "doubted.Len() <= len(c.nodes.Members)",
+			old:  "othersHaveQuorum := doubted.Len() <= c.nodes.Spare()",
+			new:  "",
+		}, {
+			file: "repair.go",
+			old:  "case othersHaveQuorum && member.RefusesWrites(key):",
+			new:  "case member.RefusesWrites(key):",
 		}},
 		trial: trial{"tests", "TestAHolderLearnsOfALossFromNodesThatRefuseWrites"},
 	},
