@@ -22,7 +22,7 @@ func TestEveryNamedPlanBreaksExactlyWhatItDeclares(t *testing.T) {
 }
 
 func TestAssumptionsDependOnThePlanAsAWhole(t *testing.T) {
-	fastNode, slowClient := plan.Step{Fault: plan.ClockRate, Rate: 1.008}, plan.Step{Fault: plan.ClientClockRate, Rate: 0.992}
+	fastNode, slowClient := plan.Step{Fault: plan.ClockRate, Nodes: []int{1}, Rate: 1.008}, plan.Step{Fault: plan.ClientClockRate, Rate: 0.992}
 	for name, test := range map[string]struct {
 		plan plan.Plan
 		want []string
