@@ -344,6 +344,7 @@ func TestAWrongPasswordCausesFewLogins(t *testing.T) {
 }
 
 func TestAReadOnlyNodeCostsTheOtherNodesFewCommands(t *testing.T) {
+	sampling.SkipIfShort(t)
 	const locks = 50
 	for name, test := range map[string]struct {
 		forgets bool

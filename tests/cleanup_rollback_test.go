@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -167,6 +168,7 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 
 // Every reply takes longer than the default NodeTimeout, so the distant client never gets the lock.
 func TestAClientThatIsTooFarAwayDoesNotBlockOthers(t *testing.T) {
+	sampling.SkipIfShort(t)
 	try := func(ctx context.Context, client *redlock.Client, _ ...redlock.CallOption) error {
 		time.Sleep(500 * time.Millisecond)
 		return client.TryDo(context.WithoutCancel(ctx), lockName, time.Minute, mustNotRun)

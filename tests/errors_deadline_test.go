@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -110,6 +111,7 @@ func TestEveryCallerAtABusyLockIsToldItsHolder(t *testing.T) {
 }
 
 func TestEveryCallerInAKnownOutageIsToldSo(t *testing.T) {
+	sampling.SkipIfShort(t)
 	t.Parallel()
 	for name, fault := range map[string]func(*embedded.Node){"hung": (*embedded.Node).Hang, "down": (*embedded.Node).Down} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -399,6 +400,7 @@ func TestACallerThatQueuesDuringAnOutageHasNoGrace(t *testing.T) {
 }
 
 func TestAProxyThatClosesHealthyConnectionsDelaysNoHandoff(t *testing.T) {
+	sampling.SkipIfShort(t)
 	for _, count := range []int{1, 3} {
 		withNetwork(t, count, 2*ms, func(t *testing.T, n *network) {
 			ctx, cancel := context.WithTimeout(t.Context(), 21*time.Second)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/race"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -133,6 +134,7 @@ func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 // The last lock has a short TTL, and would expire if it had to wait for the renewals of all other
 // locks.
 func TestTheLockThatExpiresFirstIsRenewedFirst(t *testing.T) {
+	sampling.SkipIfShort(t)
 	const locks = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -65,6 +66,7 @@ func useLock(t *testing.T, n *network, ttl time.Duration, before func(step strin
 }
 
 func TestALockOnOneNodeOutlastsABriefFaultAtAnyStep(t *testing.T) {
+	sampling.SkipIfShort(t)
 	t.Parallel()
 	const idleTime = 6 * time.Second
 	for _, ttl := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 30 * time.Second} {
