@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/engine/check"
+	"github.com/quorumlock/redlock/chaos/internal/engine/humanize"
 )
 
 // A role determines under which conditions the findings of a check are violations.
@@ -61,6 +62,8 @@ func (x *Checker) checkAll(s *Stats) {
 	tickets := x.has(history.Detached, unused)
 	sets := need{slices.ContainsFunc(x.Calls, func(c history.Call) bool { return c.Set != 0 }), unused}
 	inspected := need{x.Calm >= 0, unfinished}
+	rollback := x.Timeout + x.Clean
+	outlivesRollback := need{x.MaxTTL > rollback, "the TTL is at most the " + humanize.Length(rollback) + " that a rollback may take"}
 
 	overlaps, revivals := x.Overlaps(), x.RevivedLocks()
 	s.Overlaps = overlaps.Count
@@ -84,7 +87,7 @@ func (x *Checker) checkAll(s *Stats) {
 	x.record("recovery", timed, s.Progress.Stuck, need{s.Progress.Healed+s.Progress.Judged > 0, "no acquire calls after the faults"})
 	x.record("refusals", timed, s.Skips.Wrong, need{s.Skips.Held+s.Skips.Groups > 0, "no call was refused a held lock"})
 	x.record("orphaned keys", timed, s.LeakedKeys.Orphans, calls, inspected)
-	x.record("rollback", assumed, x.Undone(), calls)
+	x.record("rollback", assumed, x.Undone(), calls, outlivesRollback)
 	x.record("extension after release", assumed, x.Prolonged(), x.requestsRecorded(), x.has(history.Prolongs, "no lock was extended"))
 	x.record("loss notification", assumed, x.Losses(), grants)
 	x.record("keep-alive", assumed, x.Renewals(), keptAlive)

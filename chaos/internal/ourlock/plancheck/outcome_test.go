@@ -16,7 +16,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 	realTime := func(h *history.Header) { h.Exact = false }
 	stalled := func(h *history.Header) { h.Exact, h.Noise = false, ms(600) }
 	onWire := func(h *history.Header) { h.Watched, h.Backend = true, "wire" }
-	shortTTL := func(h *history.Header) { h.MaxTTL = 3 * h.Timeout }
+	shortTTL := func(h *history.Header) { h.MaxTTL = ms(1100) }
 	stuck := func(s *story.Story) *story.Story { return s.Healed(300).Asks(300, 3).Ends(5000, 0) }
 	for _, test := range []struct {
 		s      *story.Story
@@ -36,7 +36,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 		{quiet().With(realTime), "extension after release", check.Skipped, "^the backend does not record requests$"},
 		{quiet().With(onWire), "extension after release", check.Skipped, "^the backend does not record requests$"},
 		{quiet().With(onWire), "key repair", check.Skipped, "^the backend does not record requests$"},
-		{prompt().With(shortTTL).Asks(0, 1).Calm(9000), "rollback", check.Skipped, "^the TTL is at most three node timeouts$"},
+		{prompt().With(shortTTL).Asks(0, 1).Calm(9000), "rollback", check.Skipped, "^the TTL is at most the 1.1 s that a rollback may take$"},
 		{quiet(), "fencing tokens", check.Skipped, "did not use"},
 		{quiet(), "tickets", check.Skipped, "did not use"},
 		{quiet(), "lost updates", check.Skipped, "^no writes$"},

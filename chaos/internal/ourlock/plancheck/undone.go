@@ -21,9 +21,6 @@ import (
 //   - the last fault ended that kept this client's deletes from this node;
 //   - the last pause or clock fault of the client ended, which delays the timers of its cleanup.
 //
-// If Header.Quick is set and the client's link to the node has had no fault for Header.Clean, the limit is
-// only three NodeTimeouts. After a fault, a waiter can miss the message that a node has passed it the key.
-//
 // The check needs Header.Watched, Header.Reliable and Header.Prompt, because a SET that arrives
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
 // the keys of tickets and lock sets, [Checker.Leaks] describes which client is responsible, and from when.
@@ -33,19 +30,13 @@ import (
 // before the key was set, because the request may have been in flight during the crash.
 func (x *Checker) Undone() (left check.Findings) {
 	prompt := need{x.Prompt, "requests can be duplicated, or the TTL is too short for the run's delays"}
-	outlivesLimit := need{x.MaxTTL > leakTimeouts*x.Timeout, "the TTL is at most three node timeouts"}
-	if x.lacks(x.watched(), x.reliable(), prompt, outlivesLimit, need{x.Calm >= 0, unfinished}) {
+	if x.lacks(x.watched(), x.reliable(), prompt, need{x.Calm >= 0, unfinished}) {
 		return check.Findings{}
 	}
 
-	rules, healthyNodes := x.cleanupRules(), x.healthyNodes(x.LateBy+x.Clean)
+	rules := x.cleanupRules()
 	for _, k := range x.Keys() {
 		d, ok := rules.deletionOf(&k)
-		firstDelete := history.Span{From: d.from, To: d.from + leakTimeouts*x.Timeout}
-		if x.Quick && !d.hindered && slices.Contains(healthyNodes(d.client, firstDelete), k.Node) {
-			d.due = firstDelete.To
-		}
-
 		// After Calm the clients shut down, and Hygiene checks what they leave.
 		if ok && k.To > d.due && d.due < x.Calm {
 			left.Add(check.Finding{

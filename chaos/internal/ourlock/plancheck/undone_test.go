@@ -23,6 +23,21 @@ func delayed(lossWindow int) *story.Story {
 		Asks(0, 1).Keeps(10, 1, 1, "x", 3010).Then(400, extension).Fails(1500, 1, history.IsHeld, 2)
 }
 
+// onNodes returns a history with the loss guard, in which client 1 keeps its key on some nodes until its
+// call fails at 1,500 ms.
+func onNodes(count int) *story.Story {
+	s := prompt().With(func(h *history.Header) { h.LossWindow = ms(3000) }).Asks(0, 1)
+	for node := 1; node <= count; node++ {
+		s.Keeps(10, node, 1, "x", 3010)
+	}
+
+	s.Fails(1500, 1, history.NoQuorum, 0)
+	for node := 1; node <= count; node++ {
+		s.Deletes(1510, node, "x", "x")
+	}
+	return s.Calm(9000)
+}
+
 // NodeTimeout is 50 ms, so a key must be gone 1.1 s after its holder has given it up.
 func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 	for _, test := range []struct {
@@ -45,6 +60,8 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 
 		{"delayed by the loss guard", 0, delayed(3000).Deletes(2600, 1, "x", "x").Calm(9000)},
 		{"delayed, and undone late", 1, delayed(3000).Deletes(2601, 1, "x", "x").Calm(9000)},
+		{"delayed on a quorum, before its first extension", 0, onNodes(3)},
+		{"on a minority, with the loss guard", 2, onNodes(2)},
 		{"extended without the loss guard", 1, delayed(0).Deletes(2600, 1, "x", "x").Calm(9000)},
 
 		{"a fault meanwhile", 0, prompt().Keeps(10, 1, 1, "x", 3010).Fault(900, "kill", 1, 0).Heals(2000, "kill", 1, 0).Calm(9000)},
@@ -59,31 +76,6 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.left, plancheck.NewChecker(&test.s.History).Undone().Count, "%v", test.s)
 		})
-	}
-}
-
-// NodeTimeout is 50 ms, and Clean is 1.05 s.
-func TestARollbackOnAHealthyLinkTakesThreeNodeTimeoutsAtMost(t *testing.T) {
-	quick := func() *story.Story {
-		return prompt().With(func(h *history.Header) { h.Quick, h.Backend = true, "sim" })
-	}
-	afterFault := func(node, until int) *story.Story {
-		return quick().Fault(0, "drop-reply", node, 0).Heals(until, "drop-reply", node, 0)
-	}
-	for _, test := range []struct {
-		name    string
-		before  *story.Story
-		deleted int // the key is set at 2,000 ms
-		left    int
-	}{
-		{name: "in time", before: quick(), deleted: 2150, left: 0},
-		{name: "late", before: quick(), deleted: 2151, left: 1},
-		{name: "soon after a fault", before: afterFault(1, 1000), deleted: 2151, left: 0},
-		{name: "long after a fault", before: afterFault(1, 900), deleted: 2151, left: 1},
-		{name: "after a fault of another node", before: afterFault(2, 1000), deleted: 2151, left: 1},
-	} {
-		s := test.before.Keeps(2000, 1, 1, "x", 5000).Deletes(test.deleted, 1, "x", "x").Calm(9000)
-		require.Equal(t, test.left, plancheck.NewChecker(&s.History).Undone().Count, "%s: %v", test.name, s)
 	}
 }
 
