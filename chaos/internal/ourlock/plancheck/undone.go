@@ -156,9 +156,9 @@ func (x *Checker) stopsDeletes(fault string) bool {
 	}
 }
 
-// delayedUntil returns, for each token whose attempt the loss guard delayed, when its call returned.
-// Until then the key is in use, although the client does not hold the lock. A token counts as delayed
-// if it is on a quorum of nodes, or is extended, without a grant.
+// delayedUntil returns, for each token that the loss guard delayed and that was never granted, when its
+// call returned. Until then the key is in use, although the client does not hold the lock. A token counts
+// as delayed if a quorum of nodes has stored it, or if the client has extended it.
 func (x *Checker) delayedUntil() map[string]time.Duration {
 	if x.LossWindow == 0 {
 		return nil
@@ -171,6 +171,7 @@ func (x *Checker) delayedUntil() map[string]time.Duration {
 		switch {
 		case e.Kind == history.Holds:
 			granted[e.Token] = true
+			delete(until, e.Token) // the open call may have been another worker's, and may last longer
 		case e.Kind == history.Kept && !slices.Contains(nodes[e.Token], e.Node):
 			nodes[e.Token] = append(nodes[e.Token], e.Node)
 			isDelayed = len(nodes[e.Token]) == x.Quorum

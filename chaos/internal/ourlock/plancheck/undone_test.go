@@ -79,6 +79,19 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 	}
 }
 
+func TestTheLossGuardDoesNotExcuseTheKeyOfAReleasedLock(t *testing.T) {
+	s := prompt().With(func(h *history.Header) { h.LossWindow = ms(3000) }).
+		Asks(0, 1). // another worker of the client, whose call stays open
+		Asks(1, 1)
+	for node := 1; node <= 3; node++ {
+		s.Keeps(5, node, 1, "a", 3005)
+	}
+
+	s.Holds(10, 1, "a", 2990).Releases(100, 1, "a").Released(110, history.OK, 100).
+		Deletes(110, 1, "a", "a").Deletes(110, 2, "a", "a").Calm(9000)
+	require.Equal(t, 1, plancheck.NewChecker(&s.History).Undone().Count, "%v", s)
+}
+
 func TestOnlyAFaultThatStopsTheDeleteExcusesAnOrphan(t *testing.T) {
 	for _, test := range []struct {
 		name         string
