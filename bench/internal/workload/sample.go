@@ -20,7 +20,7 @@ const (
 	startWindow   = time.Minute // a real-time run starts all its jobs within this time
 
 	maxSampleHosts = 50 // limits the connections to each node
-	fewHosts       = 5  // a sample keeps this many hosts, and shortens its jobs instead
+	fewHosts       = 5  // a sample that is still too large with this many hosts gets shorter jobs
 )
 
 // steady returns the workload with enough jobs to represent the steady state. The number of jobs is

@@ -88,7 +88,7 @@ func (x *Index) whyTooEarly(e *history.Episode) string {
 	return e.Fault + " ended before the first call, so make it start later or last longer"
 }
 
-// timeoutAdvice returns the first result of whyTimedOut, if there is one.
+// timeoutAdvice returns the advice of whyTimedOut for the first fault that has any, or nil.
 func (x *Index) timeoutAdvice() []string {
 	for i := range x.injected {
 		if reason := x.whyTimedOut(&x.injected[i]); reason != "" {

@@ -1,5 +1,5 @@
 // Package report presents the results of a run as terminal tables, a folder of files and live
-// progress output. It does not decide what is a violation; package check does.
+// progress output. It does not decide what is a violation; the checks do.
 package report
 
 import (

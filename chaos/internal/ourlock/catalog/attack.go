@@ -50,8 +50,8 @@ func (a *Attack) Scaled(d time.Duration) time.Duration {
 	return scaled(d, max(a.TTL, attackMaxTTL), attackMaxTTL)
 }
 
-// Fitted returns the length of a run that has about as many faults as a run of length d has with the
-// default settings, or at least three restarts if the restart guard separates them.
+// Fitted adapts a default length d to the settings. It scales d to the TTL, and adds two warm-ups so that
+// three restarts fit into the run despite the restart guard.
 func (a *Attack) Fitted(d time.Duration) time.Duration { return a.Scaled(d) + 2*a.WarmUp() }
 
 // scaled returns d multiplied by the ratio of ttl to usual.

@@ -9,7 +9,7 @@ import (
 )
 
 // reference reimplements the checks as simply as possible, by scanning the whole history for every
-// item that it checks. It shares no code with package check, and formats each finding as "name
+// item that it checks. It shares no code with the checks, and formats each finding as "name
 // from-to".
 
 type reference struct{ *history.History }

@@ -39,7 +39,7 @@ func (x *Checker) Resume() (r Resumption) {
 	}
 	undisturbed, demand := x.undisturbed(0), x.demand()
 	slack := max(resumeSlack, uptimeError+x.RetryMax+settleTries*x.Timeout)
-	outages := need{reason: "no restart left too few voting nodes while nothing else prevented a grant"}
+	outages := need{reason: "after a restart, the restart guard was never the only obstacle to a grant"}
 	for i, start := range x.starts {
 		if i+1 < len(x.starts) && x.starts[i+1].At == start.At || x.hasVotingQuorum(start.At) {
 			continue
