@@ -9,16 +9,15 @@ import (
 	"github.com/quorumlock/redlock/internal/quote"
 )
 
-// LogTrace returns a [Trace] that logs events to logger, or to slog.Default if logger is nil.
-// The logger's handler must not block. The levels are:
+// LogTrace returns a Trace that logs events to logger, or to slog.Default if logger is nil. The
+// logger's handler must not block. The levels are:
 //
 //   - error: an acquisition without a quorum, or a lost lock
 //   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, a
 //     restored record of a job, an abandoned cleanup, a lock delayed by the loss guard, or a lock
 //     lost to Close or a keep-alive limit
 //   - info: a lock acquired, released or held by another owner, or a recovered node
-//   - debug: everything else, including each attempt and each reply, a repeated release, and an
-//     extension that a release, Close or a cancellation has interrupted
+//   - debug: everything else, including repeated releases and interrupted extensions
 func LogTrace(logger *slog.Logger) *Trace {
 	if logger == nil {
 		logger = slog.Default()

@@ -34,16 +34,14 @@ type Holding struct {
 	Own      bool     // this client holds the lock, or is deleting the value
 	Nodes    []string // the nodes that store the value
 
-	// Left is the time until fewer than a quorum of nodes store the value. If that is already
-	// so, it is the time until the last copy expires. It is negative if there is no expiry.
+	// Left is the time until the value loses its quorum or, if it has none, until its last copy expires.
+	// It is negative if there is no expiry.
 	Left time.Duration
 }
 
-// Holder returns the value that a quorum of nodes stores, if there is one. It may also be a
-// marker, or belong to a holder that has crashed.
-//
-// A result of false does not mean that the lock is free, because the rest of a holder's quorum may
-// be among the nodes that failed. [Client.Leader] tells these cases apart.
+// Holder returns the value that a quorum of nodes stores, if there is one. It may be a marker, or
+// belong to a crashed holder. If nodes have failed, false does not mean that the lock is free; see
+// [Client.Leader].
 func (r *LookResult) Holder() (Holding, bool) {
 	if len(r.Holdings) > 0 && len(r.Holdings[0].Nodes) >= r.Need {
 		return r.Holdings[0], true
@@ -51,11 +49,9 @@ func (r *LookResult) Holder() (Holding, bool) {
 	return Holding{}, false
 }
 
-// Look reports what each node stores under the named lock's key, without changing anything.
-// It is meant for diagnostics: the result may be outdated by the time Look returns.
-//
-// Look waits until every node has answered or timed out. The error wraps [ErrNoQuorum] if
-// fewer than a quorum answered, [ErrInvalid], [ErrClosed], or the error and cause of ctx.
+// Look reports what each node stores under the named lock's key, for diagnostics. It waits until
+// every node has answered or timed out. The error wraps [ErrNoQuorum] if fewer than a quorum
+// answered, [ErrInvalid], [ErrClosed], or the error and cause of ctx.
 func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
@@ -174,14 +170,11 @@ func timeLeft(ttls []time.Duration, quorum int) time.Duration {
 }
 
 // Fingerprint returns a short digest of the key prefix and of the nodes' addresses and database
-// numbers, in any order. "redlock doctor" prints the same value. Log it at startup and compare it
-// across processes: clients with different fingerprints may not exclude each other.
+// numbers, in any order. Clients with different fingerprints may not exclude each other. "redlock
+// doctor" prints the same value.
 //
-// Fingerprint does no I/O and ignores credentials. It compares addresses as they are written, so
-// two names for one server differ. A Sentinel group contributes its name (see [New]) instead of
-// an address, and a custom node contributes only its name. A database that OnConnect
-// selects, as redis.NewFailoverClusterClient does, counts as 0. The result is "" for a nil or zero
-// Client.
+// Addresses count as written. A Sentinel group or custom node contributes its name instead, and a
+// database that OnConnect selects counts as 0. The result is "" for a nil or zero Client.
 func (c *Client) Fingerprint() string {
 	if !c.valid() {
 		return ""

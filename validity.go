@@ -6,11 +6,9 @@ import (
 	"time"
 )
 
-// Drift is the allowance for differences between clocks: how much earlier than its TTL a key
-// may expire, measured by the client's clock. The Redlock description calls it CLOCK_DRIFT.
-//
-// Factor covers clock rates. With 0.01, a node's clock may run 1% faster than the client's.
-// Fixed covers the millisecond resolution of expiry in Redis.
+// Drift is the allowance for differences between clocks: how much earlier than its TTL a key may
+// expire. With a Factor of 0.01, a node's clock may run 1% faster than the client's. Fixed covers the
+// millisecond resolution of Redis.
 type Drift struct {
 	Factor float64       // a fraction of the TTL; 0 <= Factor < 1
 	Fixed  time.Duration // at least 0
@@ -49,15 +47,9 @@ func (d Drift) For(ttl time.Duration) (time.Duration, error) {
 	return time.Duration(part) + d.Fixed, nil
 }
 
-// Validity returns how long a lock can be relied on:
-//
-//	ttl - elapsed - drift
-//
-// ttl is what was sent to the nodes, and elapsed is the time since just before the first
-// command. If the result is not positive, the lock was not acquired, however many nodes agreed.
-//
-// The error wraps [ErrInvalid] if ttl or elapsed is negative, d is invalid, or the result
-// overflows.
+// Validity returns how long a lock can be relied on: ttl - elapsed - drift, where elapsed counts from
+// just before the first command. If the result is not positive, the lock was not acquired. The error
+// wraps [ErrInvalid] if ttl or elapsed is negative, d is invalid, or the result overflows.
 func Validity(ttl, elapsed time.Duration, d Drift) (time.Duration, error) {
 	if elapsed < 0 {
 		return 0, fmt.Errorf("%w: elapsed time %v, want at least 0", ErrInvalid, elapsed)
