@@ -16,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/bench/internal/terminal"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // Exit statuses.
@@ -47,7 +48,7 @@ func (b *Bench) Main(ctx context.Context, args []string, out, progress io.Writer
 	case errors.Is(err, errHelp):
 		return AsPredicted
 	case err != nil:
-		fmt.Fprintf(progress, "bench: %v\nRun `%s -h` for help.\n", redact(err.Error()), b.Use)
+		fmt.Fprintf(progress, "bench: %v\nRun `%s -h` for help.\n", nodelist.Redact(err.Error()), b.Use)
 		return NotMeasured
 	}
 	if settings.render != "" {

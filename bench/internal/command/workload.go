@@ -66,13 +66,6 @@ func checkApplies(name string, w workload.Spec) error {
 	return nil
 }
 
-// credentials matches from the first "://" to the last "@", because a password that is not
-// percent-encoded may contain any character.
-var credentials = regexp.MustCompile(`(?s)://.*@`)
-
-// redact hides the credentials of URLs in an error message.
-func redact(message string) string { return credentials.ReplaceAllString(message, "://...@") }
-
 // urlsFlag matches -urls with addresses, which need not have a scheme.
 var urlsFlag = regexp.MustCompile(`^--?urls=[^=]*:`)
 

@@ -31,7 +31,7 @@ func TestSentinelsThatAreListedAsNodesAreNamedAsTheCause(t *testing.T) {
 		assert.Equal(t, status, c.run(), command)
 
 		printed := c.output() + c.errors()
-		assert.Contains(t, printed, "Sentinel group needs the Go API", command)
+		assert.Contains(t, printed, "?master_name=NAME", command)
 		assert.NotRegexp(t, "unknown command|tolerated", printed, command)
 	}
 }

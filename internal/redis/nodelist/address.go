@@ -15,13 +15,17 @@ import (
 
 // An Address is one entry of a list.
 type Address struct {
-	*redis.Options
+	*redis.Options // for a Sentinel group, the master's options with the first Sentinel's Addr
+
 	URL      string // always has a scheme, and may contain a password
 	Position string // such as "line 2" or "address 3"
 	Bare     bool   // it was written as host:port, without a scheme
 
-	Seeds  []string                            // the servers that it names, if it has cluster=true
-	TLSFor func(serverName string) *tls.Config // if set, it replaces TLSConfig for the servers of a Cluster
+	Seeds  []string                            // the listed servers of a Cluster, or the listed Sentinels
+	TLSFor func(serverName string) *tls.Config // if set, it replaces TLSConfig in Server
+
+	MasterName      string         // empty unless the address is a Sentinel group
+	SentinelOptions *redis.Options // the login and the timeouts for the Sentinels of that group
 
 	// Customize, if set, returns the final options for each server of a Cluster.
 	Customize func(*redis.Options) *redis.Options
@@ -36,7 +40,7 @@ var (
 )
 
 // ErrEncode ends the errors that a special character in a password can cause.
-var ErrEncode = errors.New("percent-encode the password (/ is %2F, # is %23, ? is %3F, % is %25, comma is %2C, semicolon is %3B, space is %20)")
+var ErrEncode = errors.New("percent-encode the password (/ is %2F, # is %23, ? is %3F, & is %26, % is %25, comma is %2C, semicolon is %3B, space is %20)")
 
 // parseAddress parses a URL, or host:port. Without a scheme the port is required, so that
 // a stray word, such as a heading, does not become a node.
@@ -49,6 +53,8 @@ func parseAddress(entry string) (Address, error) {
 		return Address{}, errors.New("a second YAML document starts here: give only one list")
 	case bare && strings.HasSuffix(entry, ":"):
 		return Address{}, errors.New("not an address: the port is missing, or this is a YAML key, which is allowed only once, before the list")
+	case bare && strings.Contains(entry, "master_name="):
+		return Address{}, errors.New("a Sentinel group is one URL: " + sentinelAdvice)
 	case bare && strings.Contains(entry, "@"):
 		return Address{}, fmt.Errorf("an address with a password must start with redis:// or rediss://; if this is the end of a password, %w", ErrEncode)
 	case bare && !hostAndPort().MatchString(entry):
@@ -66,8 +72,11 @@ func parseAddress(entry string) (Address, error) {
 	return *a, nil
 }
 
-// parseURL is redis.ParseURL with the schemes of Valkey and the options of a Cluster. It rejects
-// the parts of a URL that go-redis would ignore or guess, and its errors hold nothing of the URL.
+var errRefusedByGoRedis = errors.New("has a path that is not a database number, or an option that go-redis does not know")
+
+// parseURL is redis.ParseURL with the schemes of Valkey and the options of a Cluster or a Sentinel
+// group. It rejects the parts of a URL that go-redis would ignore or guess, and its errors hold
+// nothing of the URL.
 func parseURL(s string) (*Address, error) {
 	u, err := url.Parse(s)
 	if err != nil {
@@ -94,6 +103,9 @@ func parseURL(s string) (*Address, error) {
 	if err != nil {
 		return nil, errors.New("has malformed options")
 	}
+	if query.Has("master_name") {
+		return parseGroup(u, query)
+	}
 	isCluster, seeds, err := cutCluster(query)
 	if err != nil {
 		return nil, err
@@ -101,7 +113,7 @@ func parseURL(s string) (*Address, error) {
 	base, _, _ := strings.Cut(s, "?")
 	opt, err := redis.ParseURL(base + "?" + query.Encode())
 	if err != nil {
-		return nil, errors.New("has a path that is not a database number, or an option that go-redis does not know")
+		return nil, errRefusedByGoRedis
 	}
 	if u.Scheme != "unix" && u.Port() == "" { // go-redis v9.16 keeps the brackets of an IPv6 address as part of it
 		opt.Addr = net.JoinHostPort(u.Hostname(), "6379")
@@ -110,7 +122,7 @@ func parseURL(s string) (*Address, error) {
 	case !isCluster:
 		return &Address{Options: opt}, nil
 	case opt.DB != 0 || u.Scheme == "unix":
-		return nil, clusterError{errors.New("a Cluster has only database 0 and no socket path: write redis://HOST:PORT?cluster=true")}
+		return nil, optionError{errors.New("a Cluster has only database 0 and no socket path: write redis://HOST:PORT?cluster=true")}
 	default:
 		return &Address{Options: opt, Seeds: append([]string{opt.Addr}, seeds...)}, nil
 	}

@@ -1,9 +1,7 @@
 package nodelist
 
 import (
-	"cmp"
 	"errors"
-	"net"
 	"net/url"
 	"reflect"
 	"slices"
@@ -37,46 +35,7 @@ func ServerOptions(opt *redis.ClusterOptions, addr string) *redis.Options {
 }
 
 // IsCluster reports whether a stands for a whole Redis Cluster.
-func (a Address) IsCluster() bool { return len(a.Seeds) > 0 }
-
-// Server returns the options for the server of a's Cluster at addr.
-func (a Address) Server(addr string) *redis.Options {
-	opt := *a.Options
-	opt.Addr = addr
-	switch {
-	case opt.TLSConfig == nil:
-	case a.TLSFor != nil:
-		opt.TLSConfig = a.TLSFor(a.serverName(addr))
-	default:
-		opt.TLSConfig = opt.TLSConfig.Clone()
-		opt.TLSConfig.ServerName = a.serverName(addr)
-	}
-	if a.Customize != nil {
-		return a.Customize(&opt)
-	}
-	return &opt
-}
-
-// serverName returns the name that the certificate of the server at addr must have. That is its own
-// host, with two exceptions. A configured name that is not a seed's host applies to all servers. So
-// does a seed's host name if the Cluster announces IP addresses, which certificates rarely list.
-// An empty host means localhost.
-func (a Address) serverName(addr string) string {
-	host, name := hostOf(addr), cmp.Or(a.TLSConfig.ServerName, hostOf(a.Addr))
-	isExplicit := !slices.ContainsFunc(a.Seeds, func(seed string) bool { return hostOf(seed) == name })
-	if isExplicit || net.ParseIP(host) != nil && net.ParseIP(name) == nil {
-		return cmp.Or(name, "localhost")
-	}
-	return cmp.Or(host, a.TLSConfig.ServerName, "localhost")
-}
-
-func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr)
-	return host
-}
-
-// A clusterError describes a mistake in the options of a Cluster, without quoting the URL.
-type clusterError struct{ error }
+func (a Address) IsCluster() bool { return len(a.Seeds) > 0 && !a.IsGroup() }
 
 // cutCluster removes the options cluster= and addr= from query. It returns the value of the first
 // and the values of the second.
@@ -87,11 +46,11 @@ func cutCluster(query url.Values) (isCluster bool, seeds []string, err error) {
 	query.Del("addr")
 	switch {
 	case !isCluster && values != nil && !slices.Equal(values, []string{"false"}):
-		return false, nil, clusterError{errors.New("the option cluster= must be given once, as true or false")}
+		return false, nil, optionError{errors.New("the option cluster= must be given once, as true or false")}
 	case !isCluster && seeds != nil:
-		return false, nil, clusterError{errors.New("the option addr= needs cluster=true: give each independent master its own URL, and separate the URLs with commas")}
+		return false, nil, optionError{errors.New("the option addr= needs cluster=true or master_name=: give each independent master its own URL, and separate the URLs with commas")}
 	case slices.ContainsFunc(seeds, isInvalidSeed):
-		return false, nil, clusterError{errors.New("the option addr= must be one HOST:PORT: repeat it for each further seed")}
+		return false, nil, optionError{errors.New("the option addr= must be one HOST:PORT: repeat it for each further seed")}
 	}
 	return isCluster, seeds, nil
 }

@@ -11,7 +11,7 @@ import (
 // connectionOption matches a part of a connection string, as StackExchange.Redis and Azure write it.
 var connectionOption = regexp.MustCompile(`(?i)^(host|port|user|password|ssl\w*|abortConnect|allowAdmin|defaultDatabase|serviceName|[a-z]+Timeout)=`)
 
-var errConnectionString = errors.New("this is a connection string with options such as password= and ssl=: write redis://[USER:PASSWORD@]HOST:PORT[/DB], or rediss:// for ssl=True")
+var errConnectionString = errors.New("this is a connection string with options such as password= and ssl=: write redis://[USER:PASSWORD@]HOST:PORT[/DB], or rediss:// for ssl=True; for serviceName=, " + sentinelAdvice)
 
 // foreignForms are the schemes and options of other Redis clients. The first group is quoted in
 // the error, so it must match only fixed words.
@@ -20,7 +20,7 @@ var foreignForms = []struct {
 	advice string
 }{
 	{schemeWith("sentinel"), sentinelAdvice},
-	{option("master_name|sentinelMasterId"), sentinelAdvice},
+	{option("sentinelMasterId|master_set|masterName|service_name|sentinels?"), sentinelAdvice},
 	{schemeWith("cluster"), "write redis://HOST:PORT?cluster=true, which makes the whole Cluster one node"},
 	{schemeWith("socket|[+-]unix"), "write unix:///PATH"},
 	{option("password|username|user"), "write redis://[USER]:PASSWORD@HOST:PORT"},
@@ -29,7 +29,11 @@ var foreignForms = []struct {
 	{option("ssl|tls"), "write rediss://HOST:PORT for TLS, or redis://HOST:PORT for plaintext"},
 }
 
-const sentinelAdvice = "list the masters as redis://HOST:PORT, or pass one redis.NewFailoverClient per Sentinel group to redlock.NewFromClients"
+const sentinelAdvice = "write redis://SENTINEL:26379?master_name=NAME&addr=SENTINEL2:26379"
+
+// An optionError describes a mistake in the options of a Cluster or a Sentinel group, without
+// quoting the URL.
+type optionError struct{ error }
 
 func schemeWith(words string) string { return `(?i)^[\w+-]*((?:` + words + `)://)` }
 
@@ -37,8 +41,11 @@ func option(names string) string { return `(?i)[?&]((?:` + names + `)=)` }
 
 // explain names the likely cause of an error from parseURL.
 func explain(entry string, err error) error {
-	if errors.As(err, new(clusterError)) {
+	if errors.As(err, new(optionError)) {
 		return err
+	}
+	if strings.Contains(entry, "master_name=") {
+		return explainGroup(entry, err)
 	}
 	for _, f := range foreignForms {
 		if match := regexp.MustCompile(f.form).FindStringSubmatch(entry); match != nil {
@@ -55,24 +62,40 @@ func explain(entry string, err error) error {
 	if strings.Contains(entry, "#") {
 		return fmt.Errorf("the URL contains a #: put a space before a comment, or %w", ErrEncode)
 	}
-	if name := refusedOption(entry); name != "" {
-		return fmt.Errorf("the option %s= is unknown for this scheme, or its value is invalid: correct or remove it", name)
+	if refusal := checkEachOption(entry, ""); refusal != nil {
+		return refusal
 	}
 	return fmt.Errorf("the address %w: write redis://[USER:PASSWORD@]HOST:PORT[/DB]", err)
 }
 
-var optionName = regexp.MustCompile(`^([A-Za-z_]+)=`)
+// explainGroup is like explain for the address of a Sentinel group.
+func explainGroup(entry string, err error) error {
+	public, _, _ := strings.Cut(entry, "password=") // what looks like a later option may be a part of the password
+	if refusal := checkEachOption(public, "master_name=any&"); refusal != nil {
+		return refusal
+	}
 
-// refusedOption returns the name of the first option that makes a valid URL invalid, or "".
-func refusedOption(entry string) string {
+	const form = "redis://[USER:PASSWORD@]SENTINEL:PORT[/DB]?master_name=NAME[&addr=SENTINEL:PORT][&username=USER][&password=PASSWORD]"
+	if HasCredentials(entry) {
+		return fmt.Errorf("the address %w: write %s, and %w", err, form, ErrEncode)
+	}
+	return fmt.Errorf("the address %w: write %s", err, form)
+}
+
+var optionName = regexp.MustCompile(`^[A-Za-z_]+=`)
+
+// checkEachOption returns an error that names the first option that makes a valid URL invalid, or nil.
+// It tries each option after the required options.
+func checkEachOption(entry, required string) error {
 	base, query, _ := strings.Cut(entry, "?")
 	if _, err := parseURL(base); err != nil {
-		return ""
+		return nil //nolint:nilerr // no option is at fault
 	}
-	for _, option := range strings.Split(query, "&") {
-		if _, err := parseURL(base + "?" + option); err != nil && !errors.As(err, new(clusterError)) && optionName.MatchString(option) {
-			return optionName.FindStringSubmatch(option)[1]
+	for option := range strings.SplitSeq(query, "&") {
+		_, err := parseURL(base + "?" + required + option)
+		if name := optionName.FindString(option); name != "" && err != nil && !errors.As(err, new(optionError)) {
+			return fmt.Errorf("the option %s is unknown for this scheme, or its value is invalid: correct or remove it", name)
 		}
 	}
-	return ""
+	return nil
 }

@@ -6,6 +6,7 @@
 package nodelist
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -41,10 +42,11 @@ func ParseSlice(elements []string) ([]Address, error) {
 	if err != nil {
 		return nil, err
 	}
-	return addresses, CheckSchemes(addresses, false)
+	return addresses, cmp.Or(CheckSchemes(addresses, false), CheckGroups(addresses))
 }
 
-// Options is like [ParseSlice], but returns only the options, and therefore rejects a Cluster.
+// Options is like [ParseSlice], but returns only the options, and therefore rejects a Cluster and a
+// Sentinel group.
 func Options(elements []string) ([]*redis.Options, error) {
 	addresses, err := ParseSlice(elements)
 	if err != nil {
@@ -52,8 +54,11 @@ func Options(elements []string) ([]*redis.Options, error) {
 	}
 	nodes := make([]*redis.Options, len(addresses))
 	for i, a := range addresses {
-		if a.IsCluster() {
+		switch {
+		case a.IsCluster():
 			return nil, fmt.Errorf("%s: this command needs standalone servers, and does not support cluster=true", a.Position)
+		case a.IsGroup():
+			return nil, fmt.Errorf("%s: this command needs standalone servers, and does not support a Sentinel group", a.Position)
 		}
 		nodes[i] = a.Options
 	}

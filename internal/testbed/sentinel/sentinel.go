@@ -6,6 +6,7 @@ package sentinel
 import (
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,18 +20,16 @@ import (
 	"github.com/quorumlock/redlock/internal/testbed/process"
 )
 
-const (
-	masterName = "locks"
-	timeout    = time.Minute // guards against hangs
-)
+const timeout = time.Minute // guards against hangs
 
 // A Group is a master, its replica and one Sentinel. A failover does not update the fields, so
 // Master is always the original master.
 type Group struct {
 	Master, Replica, Sentinel *process.Server
 
-	tb  testing.TB
-	tls *process.Authority
+	name string
+	tb   testing.TB
+	tls  *process.Authority
 }
 
 // Start starts a group that is stopped when the test ends. config applies to the master and the
@@ -38,9 +37,15 @@ type Group struct {
 // Start skips or fails the test as [process.Need] does.
 func Start(tb testing.TB, config process.Config) *Group {
 	tb.Helper()
+	return StartNamed(tb, "locks", config)
+}
+
+// StartNamed is like [Start], but sets the name under which the Sentinels monitor the master.
+func StartNamed(tb testing.TB, name string, config process.Config) *Group {
+	tb.Helper()
 	config.Args = slices.Concat(config.Args, tlsArgs(config.TLS), []string{"--repl-diskless-sync-delay", "0"})
 	servers := process.Nodes(tb, 2, config)
-	g := &Group{Master: servers[0], Replica: servers[1], tb: tb, tls: config.TLS}
+	g := &Group{Master: servers[0], Replica: servers[1], name: name, tb: tb, tls: config.TLS}
 
 	host, port := g.hostPort(g.Master)
 	g.do(g.Replica, "REPLICAOF", host, port)
@@ -65,24 +70,37 @@ func (g *Group) StartSentinel() *process.Server {
 	// A Sentinel needs a configuration file that it can rewrite.
 	file := filepath.Join(g.tb.TempDir(), "sentinel.conf")
 	host, port := g.hostPort(g.Master)
-	text := fmt.Sprintf("sentinel monitor %[1]s %s %s 1\nsentinel down-after-milliseconds %[1]s 600000\n", masterName, host, port)
+	text := fmt.Sprintf("sentinel monitor %[1]s %s %s 1\nsentinel down-after-milliseconds %[1]s 600000\n", g.name, host, port)
 	require.NoError(g.tb, os.WriteFile(file, []byte(text), 0o600))
 	s := process.Nodes(g.tb, 1, process.Config{
 		Command: []string{"redis-server", file, "--sentinel"}, TLS: g.tls, Args: tlsArgs(g.tls),
 	})[0]
 	g.await("the Sentinel has heard from the replica", func() bool {
-		return strings.Contains(fmt.Sprint(g.do(s, "SENTINEL", "REPLICAS", masterName)), "master-link-status ok")
+		return strings.Contains(fmt.Sprint(g.do(s, "SENTINEL", "REPLICAS", g.name)), "master-link-status ok")
 	})
 	return s
 }
 
 // Options returns new options for redis.NewFailoverClient.
 func (g *Group) Options() *redis.FailoverOptions {
-	opt := &redis.FailoverOptions{MasterName: masterName, SentinelAddrs: []string{g.addr(g.Sentinel)}}
+	opt := &redis.FailoverOptions{MasterName: g.name, SentinelAddrs: []string{g.addr(g.Sentinel)}}
 	if g.tls != nil {
 		opt.TLSConfig = g.tls.Client()
 	}
 	return opt
+}
+
+// URL returns the group's address with the given Sentinels. Its timeouts only guard against hangs.
+func (g *Group) URL(first *process.Server, others ...*process.Server) string {
+	scheme := "redis"
+	if g.tls != nil {
+		scheme = "rediss"
+	}
+	query := url.Values{"master_name": {g.name}, "dial_timeout": {timeout.String()}, "read_timeout": {timeout.String()}}
+	for _, s := range others {
+		query.Add("addr", g.addr(s))
+	}
+	return (&url.URL{Scheme: scheme, Host: g.addr(first), RawQuery: query.Encode()}).String()
 }
 
 // Failover makes the Sentinel promote the replica, and waits until it has. It may be called once.
@@ -91,11 +109,11 @@ func (g *Group) Options() *redis.FailoverOptions {
 func (g *Group) Failover() {
 	g.tb.Helper()
 	g.await("the Sentinel starts the failover", func() bool {
-		_, err := g.Sentinel.Do("SENTINEL", "FAILOVER", masterName) // refused while the replica's state is stale
+		_, err := g.Sentinel.Do("SENTINEL", "FAILOVER", g.name) // refused while the replica's state is stale
 		return err == nil
 	})
 	g.await("the Sentinel switches to the replica", func() bool { return strings.Contains(g.Sentinel.Log(), "+switch-master") })
-	g.do(g.Sentinel, "SENTINEL", "RESET", masterName)
+	g.do(g.Sentinel, "SENTINEL", "RESET", g.name)
 }
 
 // Demote makes the old master a replica of the new master. Unlike a Sentinel, it does not

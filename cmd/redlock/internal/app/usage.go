@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // withHints returns a handler that adds suggestions to the usage errors of package cli, and then
@@ -105,7 +106,7 @@ func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
 	case ignored:
 		return exit.Errorf(exit.Usage, "the job was not run, because the command line asks for help")
 	case err != nil:
-		return exit.Errorf(exit.Usage, "%s", display.Text(display.Redact(err.Error())))
+		return exit.Errorf(exit.Usage, "%s", display.Text(nodelist.Redact(err.Error())))
 	case hasHelpWithArgument(root):
 		return exit.Errorf(exit.Usage, "-h asks for help and takes no value; use -nodes to name the servers")
 	default:

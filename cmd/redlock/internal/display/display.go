@@ -3,12 +3,13 @@ package display
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 )
 
 // Text returns s unchanged if it is printable, and as a quoted Go string otherwise, so that
@@ -22,16 +23,9 @@ func Text(s string) string {
 	return s
 }
 
-// credentials matches a URL's user and password. It is greedy, because a malformed password may
-// contain any character.
-var credentials = regexp.MustCompile(`(?s)(\w+://).*@|[^\s:]*:.*@`)
-
-// Redact hides anything in s that looks like the credentials of a URL.
-func Redact(s string) string { return credentials.ReplaceAllString(s, "$1***@") }
-
 // Value quotes a rejected argument for an error message. It redacts the argument, because a
 // misplaced node list may contain passwords.
-func Value(s string) string { return strconv.Quote(Redact(s)) }
+func Value(s string) string { return strconv.Quote(nodelist.Redact(s)) }
 
 // NotBefore formats the end of a wait. It rounds t up to a second, so that the wait is over at
 // the time shown.

@@ -25,13 +25,15 @@ func TestTextQuotesOnlyWhatCouldMislead(t *testing.T) {
 
 func TestValueHidesCredentials(t *testing.T) {
 	for text, want := range map[string]string{
-		"30 apples\r":                    `"30 apples\r"`,
-		"redis://a:6379":                 `"redis://a:6379"`,
-		"redis://locks:se cr@et@a:6379":  `"redis://***@a:6379"`,
-		"redis://secret@a":               `"redis://***@a"`,
-		"locks:secret@a:6379":            `"***@a:6379"`,
-		"nodes redis://:one@a,x://:2@b":  `"nodes redis://***@b"`,
-		"ops@example.com, without colon": `"ops@example.com, without colon"`,
+		"30 apples\r":                                 `"30 apples\r"`,
+		"redis://a:6379":                              `"redis://a:6379"`,
+		"redis://locks:se cr@et@a:6379":               `"redis://***@a:6379"`,
+		"redis://secret@a":                            `"redis://***@a"`,
+		"locks:secret@a:6379":                         `"***@a:6379"`,
+		"nodes redis://:one@a,x://:2@b":               `"nodes redis://***@b"`,
+		"redis://s:1?master_name=m&password=se@c&ret": `"redis://s:1?master_name=m&password=***"`,
+		"redis://:one@s:1?password=two&master_name=m": `"redis://***@s:1?password=***"`,
+		"ops@example.com, without colon":              `"ops@example.com, without colon"`,
 	} {
 		assert.Equal(t, want, display.Value(text))
 	}

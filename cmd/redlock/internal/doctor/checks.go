@@ -29,15 +29,19 @@ var checks = []check{
 		each: warnIf("migrating", "true", "a slot is open for migration, which can block fenced locks in that slot")},
 	{id: "coverage", see: "A Redis Cluster", needs: []string{"config " + fullCoverage}, only: hasCluster, fix: "Set it to no on every server.",
 		each: warnIf("config "+fullCoverage, "yes", fullCoverage+" is yes: one failed shard stops the whole Cluster")},
+	{id: "sentinels", assumption: "A0", see: "A Sentinel group", all: sentinels, only: hasGroup,
+		fix: "Start the Sentinel, fix the cause that the error names, or replace the Sentinel on every client."},
+	{id: "failover", assumption: "A2", see: "A Sentinel group", all: failover, only: hasGroup,
+		wants: []string{"config " + minReplicas, "config " + syncDelay, "connected_slaves"}},
 	{id: "balancer", assumption: "A0", see: "Changing the set of nodes", wants: []string{"runs"}, each: balancer,
 		fix: "List the address of each server instead of the load balancer."},
 	{id: "hosts", assumption: "A0", see: "Settings of a node", all: hosts, fix: "Run each node on a separate host."},
 	{id: "secret", see: "An ACL", all: secret, fix: "Put the URLs in REDLOCK_NODES, or in a file that only its owner can read."},
 	{id: "count", see: "Changing the set of nodes", all: count, fix: "Use three or five nodes."},
 	{id: "role", assumption: "A2", see: "Settings of a node", wants: []string{"role", "connected_slaves"}, each: role,
-		fix: "Use only masters, and disable automatic failover."},
+		fixFor: fixRole},
 	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, all: mode, sentinels: true,
-		fix: "List standalone servers, or a Redis Cluster with ?cluster=true."},
+		fix: "List standalone servers, a Redis Cluster with ?cluster=true, or a Sentinel group with ?master_name=NAME."},
 	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Upgrade the server."},
 	{id: "refused", writes: true, see: "Errors and alerts", each: refused, fix: "Look up the error under NODE ERRORS in redlock doctor -h."},
 	{id: "eviction", assumption: "A2", see: "Settings of a node", needs: []string{"maxmemory_policy"}, wants: []string{"maxmemory"}, each: eviction,
@@ -95,7 +99,10 @@ func reach(f *fleet, _ []*master) []finding {
 			continue
 		}
 		x := finding{Level: fail, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)}
-		if m.refusesLogin {
+		switch {
+		case m.refusesLogin && isGroup(m):
+			x.Fix = "Check username= and password= in the address. The login before the @ is only for the Sentinels."
+		case m.refusesLogin:
 			x.Fix = "Check the user name and the password. Define the user " + inConfiguration + "."
 		}
 		found = append(found, x)
@@ -201,6 +208,13 @@ func role(_ *fleet, m *master) (level, text string) {
 	}
 }
 
+func fixRole(f *fleet) string {
+	if hasGroup(f) {
+		return "A Sentinel group needs its replicas. If a second run does harm, use three groups and the loss guard, or a guard in your store."
+	}
+	return "Use only masters, and disable automatic failover."
+}
+
 // oldest is the oldest major version of Redis that the library is tested with.
 const oldest = 6
 
@@ -215,7 +229,7 @@ func version(_ *fleet, m *master) (level, text string) {
 func mode(_ *fleet, known []*master) (found []finding) {
 	fixes := map[string]string{
 		"cluster":  "Add ?cluster=true to the address, and list the Cluster only once.",
-		"sentinel": "List independent masters instead. A Sentinel group needs the Go API with redis.NewFailoverClient.",
+		"sentinel": "List the Sentinel group once, as redis://HOST:PORT?master_name=NAME&addr=HOST2:PORT.",
 	}
 	for _, m := range known {
 		if mode := m.facts["redis_mode"]; m.hasWrongMode() {

@@ -21,7 +21,7 @@ func losesKeys(m *master) bool {
 func loss(f *fleet, known []*master) []finding {
 	x := finding{
 		Level: note, Nodes: names(slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return !losesKeys(m) })),
-		Text: "one eviction or failover can admit a second holder",
+		Text: "one failover, or an eviction that the holder cannot repair, can admit a second holder",
 	}
 	const masks = " masks an eviction or failover on one node, but not on two within a TTL plus drift"
 	switch n := f.size(); {

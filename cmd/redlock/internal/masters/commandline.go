@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/redis/nodelist"
 	"github.com/quorumlock/redlock/internal/tools/userinput"
 )
 
@@ -56,7 +57,7 @@ func (s *Settings) connectionWords() (words []string) {
 // cannotRepeat reports whether a flag's value has a password, or names a pipe that has been read.
 func (s *Settings) cannotRepeat(flag, value string) bool {
 	_, isPipe := s.files.streams[userinput.Clean(value)]
-	return isPipe || flag == "nodes" && strings.Contains(value, "@")
+	return isPipe || flag == "nodes" && nodelist.HasCredentials(value)
 }
 
 // placeholder returns a variable that stands for a flag's value. The shell refuses to run the command

@@ -74,9 +74,11 @@ func (s *Settings) loadAddresses() (err error) {
 		return from.Errorf("no nodes: the list has no address")
 	case len(s.addresses) > quorum.MaxVoters: // the parser limits each list, but -nodes can be repeated
 		return from.Errorf("too many nodes: got %d, and the limit is %d", len(s.addresses), quorum.MaxVoters)
-	default:
-		return nil
 	}
+	if err := nodelist.CheckGroups(s.addresses); err != nil {
+		return from.Errorf("%w", err)
+	}
+	return nil
 }
 
 func (s *Settings) loadNodesFile() ([]nodelist.Address, error) {
@@ -181,7 +183,7 @@ func continuesList(list, argument string) bool {
 	listed, _ := nodelist.ParseValue(list)
 	isOpen := len(listed) < 2 || strings.HasSuffix(list, ",")
 	if redisURL.MatchString(argument) {
-		return isOpen || strings.Contains(argument, "@")
+		return isOpen || nodelist.HasCredentials(argument)
 	}
 	host, port, err := net.SplitHostPort(strings.TrimSuffix(argument, ","))
 	return err == nil && isOpen && slices.ContainsFunc(listed, func(a nodelist.Address) bool {

@@ -113,9 +113,10 @@ func TestTheFormsOfOtherClientsAreNamedWithWhatToWrite(t *testing.T) {
 	for text, want := range map[string]string{
 		"a:6380,password=secret,ssl=True":                "connection string.*rediss://",
 		"a,abortConnect=False,Password=secret@1":         "connection string",
-		"redis-sentinel://:secret@a:26379,b:26379/locks": "sentinel://.*NewFailoverClient",
-		"REDIS+SENTINEL://a:26379/locks":                 "SENTINEL://.*NewFailoverClient",
-		"redis://a:26379?master_name=locks":              "master_name=.*NewFailoverClient",
+		"redis-sentinel://:secret@a:26379,b:26379/locks": "sentinel://.*redis://SENTINEL:26379.master_name=",
+		"REDIS+SENTINEL://a:26379/locks":                 "SENTINEL://.*master_name=",
+		"redis://a:26379?master_set=locks":               "master_set=.*master_name=",
+		"a:26379,serviceName=locks":                      "serviceName=.*master_name=",
 		"redis-cluster://a:1":                            "cluster://.*cluster=true",
 		"redis://a:1?addr=b:2":                           "addr=.*its own URL",
 		"redis+unix:///run/redis.sock":                   "write unix:///PATH",

@@ -188,3 +188,21 @@ func TestPipesAreReadOnce(t *testing.T) {
 	}
 	assert.Empty(t, log.String())
 }
+
+func TestBothPasswordsOfASentinelGroupAreReadAgain(t *testing.T) {
+	list := func(version string) string {
+		return "redis://:sentinel-a" + version + "@s:1?master_name=a&password=master-a" + version + "\n" +
+			"redis://watcher@s:1?master_name=b&password=master-b" + version + "\n"
+	}
+	nodesFile, passwordFile := writeFile(t, list("1")), writeFile(t, "file1")
+	s, _ := parse(t, "-nodes-file", nodesFile, "-password-file", passwordFile)
+	groups, err := s.Nodes()
+	require.NoError(t, err)
+
+	rewrite(t, nodesFile, list("2"))
+	rewrite(t, passwordFile, "file2")
+	assert.Equal(t, ":master-a2", login(t, groups[0].Options))
+	assert.Equal(t, ":sentinel-a2", login(t, groups[0].SentinelOptions))
+	assert.Equal(t, ":master-b2", login(t, groups[1].Options))
+	assert.Equal(t, "watcher:file2", login(t, groups[1].SentinelOptions))
+}

@@ -1,17 +1,21 @@
 package masters
 
 import (
-	"cmp"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/internal/redis/nodelist"
 	"github.com/quorumlock/redlock/internal/redis/redisnode"
 )
 
-func hasPassword(a nodelist.Address) bool { return a.Password != "" }
+func hasPassword(a nodelist.Address) bool {
+	return slices.ContainsFunc(a.Logins(), func(login *redis.Options) bool { return login.Password != "" })
+}
 
 func usesTLS(a nodelist.Address) bool { return a.TLSConfig != nil }
 
@@ -26,19 +30,30 @@ func (s *Settings) readSecret(file *setting) (string, error) {
 
 // followNodesFile makes each new connection to the address reread its credentials from -nodes-file.
 func (s *Settings) followNodesFile(a nodelist.Address) {
-	current := reloading(s, a, func() (nodelist.Address, error) {
-		listed, err := s.readNodesFile()
-		for _, b := range listed {
-			if b.Addr == a.Addr && hasPassword(b) {
-				return b, nil
-			}
+	for i, login := range a.Logins() {
+		if login.Password == "" {
+			continue
 		}
-		return a, cmp.Or(err, s.file.Errorf("%s has no password for %s", display.Value(s.file.last()), display.Text(a.Addr)))
-	})
-	a.CredentialsProvider = func() (string, string) {
-		b := current()
-		return b.Username, b.Password
+		current := reloading(s, login, func() (*redis.Options, error) { return s.rereadLogin(a, i) })
+		login.CredentialsProvider = func() (string, string) {
+			latest := current()
+			return latest.Username, latest.Password
+		}
 	}
+}
+
+// rereadLogin returns the login with the given index that -nodes-file now has for the address.
+func (s *Settings) rereadLogin(a nodelist.Address, index int) (*redis.Options, error) {
+	listed, err := s.readNodesFile()
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range listed {
+		if b.Addr == a.Addr && b.MasterName == a.MasterName && b.Logins()[index].Password != "" {
+			return b.Logins()[index], nil
+		}
+	}
+	return nil, s.file.Errorf("%s has no password for %s", display.Value(s.file.last()), display.Text(a.Addr))
 }
 
 func (s *Settings) readPassword() (string, error) {
@@ -55,7 +70,7 @@ func (s *Settings) readPassword() (string, error) {
 	}
 }
 
-// loadPassword gives the content of -password-file to the addresses that have no password.
+// loadPassword gives the content of -password-file to the logins that have no password.
 func (s *Settings) loadPassword() error {
 	if !s.password.isSet() {
 		return nil
@@ -66,9 +81,11 @@ func (s *Settings) loadPassword() error {
 	}
 	current, used := reloading(s, password, s.readPassword), false
 	for _, a := range s.addresses {
-		if !hasPassword(a) {
-			a.Password, used = password, true
-			a.CredentialsProvider = func() (string, string) { return a.Username, current() }
+		for _, login := range a.Logins() {
+			if login.Password == "" {
+				login.Password, used = password, true
+				login.CredentialsProvider = func() (string, string) { return login.Username, current() }
+			}
 		}
 	}
 	if !used {
@@ -81,8 +98,10 @@ func (s *Settings) loadPassword() error {
 // warnAboutIgnoredUsers logs the addresses that have a user name but no password.
 func (s *Settings) warnAboutIgnoredUsers() {
 	for _, a := range s.addresses {
-		if err := redisnode.CheckUser(a.Options); err != nil {
-			s.logger().Warn("ignoring a "+err.Error()+", or use -password-file", "node", a.Addr)
+		for _, login := range a.Logins() {
+			if err := redisnode.CheckUser(login); err != nil {
+				s.logger().Warn("ignoring a "+err.Error()+", or use -password-file", "node", a.Addr)
+			}
 		}
 	}
 }

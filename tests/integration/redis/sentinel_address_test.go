@@ -1,0 +1,70 @@
+package redis_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/testbed/process"
+	"github.com/quorumlock/redlock/internal/testbed/sentinel"
+)
+
+func openGroup(t *testing.T, url string) *redlock.Client {
+	t.Helper()
+	client, err := redlock.Open([]string{url}, patient())
+	require.NoError(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func TestAClientFromASentinelAddressKeepsItsLockWhenItsSentinelDiesWithTheMaster(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	inUse := g.StartSentinel()
+	require.NoError(t, g.Sentinel.Kill())
+	client := openGroup(t, g.URL(inUse, g.Sentinel))
+	lock := acquire(t, client, "job", failoverTTL)
+	eventually(t, bound, "the replica has the key", func() bool { return holdsLock(asMaster(t, g.Replica), lock) })
+
+	require.NoError(t, g.Sentinel.Restart(true))
+	require.NoError(t, inUse.Kill())
+	require.NoError(t, g.Master.Kill())
+	g.Failover()
+
+	eventually(t, bound, "the new master extends the lock", func() bool { return lock.Extend(t.Context(), failoverTTL) == nil })
+	assert.NoError(t, lock.Release(t.Context()))
+}
+
+func TestCloseDisconnectsFromTheSentinels(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	otherClients := func() int {
+		list, err := g.Sentinel.Do("CLIENT", "LIST")
+		require.NoError(t, err)
+		return strings.Count(fmt.Sprint(list), "\n") - 1
+	}
+
+	client := openGroup(t, g.URL(g.Sentinel))
+	require.NoError(t, client.Connect(t.Context()))
+	require.Positive(t, otherClients())
+
+	require.NoError(t, client.Close())
+	eventually(t, bound, "the Sentinel has no other client", func() bool { return otherClients() == 0 })
+}
+
+func TestMistakesThatOnlyTheSentinelsRevealFailWithoutAWait(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	for url, want := range map[string]string{
+		strings.Replace(g.URL(g.Sentinel), "=locks", "=other", 1): "no master has this master_name",
+		g.URL(g.Master): "not a Sentinel",
+	} {
+		_, err := openGroup(t, url).Acquire(t.Context(), "job", failoverTTL)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		assert.ErrorContains(t, err, want)
+	}
+}
