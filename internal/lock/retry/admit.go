@@ -8,8 +8,8 @@ import (
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
 )
 
-// admit prepares an attempt that has no key on any node yet. It waits for connections and
-// for a slot. If it returns false, the loop is interrupted or has a new step.
+// admit prepares an attempt that has no key on any node yet. If it returns false, the loop is
+// interrupted or has a new step.
 func (l *Loop) admit() bool {
 	l.key = lockkey.New(&l.waiter.spec)
 	if !l.planner.waitsForSuspects() {

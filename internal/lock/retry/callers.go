@@ -30,7 +30,7 @@ type unfinishedWait struct {
 	holder holder
 }
 
-// join prepares the first step. A caller that will queue joins its client's wait list.
+// join prepares the first step.
 func (l *Loop) join() {
 	s, key := l.scheduler, l.waiter.spec.Key
 	if reply, ok := s.releases.Load(key); ok && !l.await(l.ctx, reply.(context.Context).Done(), nil) {

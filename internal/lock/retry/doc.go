@@ -1,8 +1,8 @@
 // Package retry decides when an acquisition makes its next attempt, and why the last one
-// failed. Between attempts a caller waits behind other callers of its client, waits in a
-// node's queue, or backs off. A [Follower] polls at a waiter's pace, but makes no attempts.
-// A [Budget] decides whether any kind of call tries again in an outage, and a [Redialer]
-// finds out for holders and waiters when a failed node answers again.
+// failed. Start with [Loop], whose comment lists the states of an acquisition. A [Follower]
+// polls at a waiter's pace, but makes no attempts. A [Budget] decides whether any kind of call
+// tries again in an outage, and a [Redialer] finds out for holders and waiters when a failed
+// node answers again.
 //
 // While the nodes keep their keys, nothing here affects safety. Waiting only decides who tries; a
 // quorum decides who holds.

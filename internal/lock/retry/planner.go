@@ -61,7 +61,7 @@ type attempt struct {
 	jitter    func(limit time.Duration) time.Duration
 }
 
-// A planner is the retry state machine of one acquisition. It does no I/O.
+// A planner chooses the step that follows each failed attempt of a [Loop]. It does no I/O.
 //
 // A split vote is retried almost at once. An attempt and these quick retries form a series,
 // which ends when a failure has a class. TryAcquire runs one series. Acquire runs as many as

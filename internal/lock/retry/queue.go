@@ -48,9 +48,9 @@ func (s *queueSpot) checkEarlyKeys() (hasKeys bool) {
 	return hasKeys
 }
 
-// awaitGrant waits in a node's queue until it is l.key's turn. It returns false if the loop
-// is interrupted, the step's time is up, or the queue is of no use. The lock may have become
-// free meanwhile, so the caller makes an attempt before it joins another queue.
+// awaitGrant waits in a node's queue, and reports whether it is l.key's turn. If the wait ends
+// without a turn, the lock may have become free meanwhile, so the loop makes an attempt before it
+// joins another queue.
 func (l *Loop) awaitGrant() bool {
 	ctx, route, lastHold := l.ctx, &waitlist.Route{}, time.Duration(0)
 	if entry := l.place.entry; entry != nil {
