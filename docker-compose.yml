@@ -37,9 +37,7 @@ x-master: &master
     # There is no password, so the ports are bound to loopback.
     - --protected-mode
     - "no"
-  # An immediate restart is safe only because the data persists. Without
-  # persistence, set the restart guard on every client (-restart-guard,
-  # Options.RestartGuard).
+  # The data persists, so any number of masters may restart at once.
   restart: unless-stopped
   healthcheck:
     # With -e, an error reply such as LOADING fails the check.
