@@ -88,6 +88,26 @@ func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
 	h.assertNothingWasDenied()
 }
 
+func TestTheScriptThatLocksItselfHoldsItsLockHoweverItIsStarted(t *testing.T) {
+	h := startHost(t)
+	h.write("/opt/backup/run", "#!/bin/sh\nredlock inspect -q backup; printf '%s|' $? \"$@\"; exit 3")
+	h.write("/opt/backup/locked", h.relocate(recipe.Code(t, "docs/command.md", "A script that locks itself")))
+
+	for _, start := range []string{
+		"/opt/backup/locked",
+		"./locked",
+		"sh locked",
+		"cp locked plain; chmod -x plain; sh plain",
+		"PATH=$PATH:$PWD; cd /; locked",
+		"redlock run other ./locked",
+		"redlock run backup ./locked",
+	} {
+		c := h.shell("cd /opt/backup; " + start + " -x 'two words'")
+		assert.Equal(t, 3, c.run(), start)
+		assert.Equal(t, "75|-x|two words|", c.output(), "%s: inspect exits with 75 if the lock is held", start)
+	}
+}
+
 func TestTheBackfillWorksWithoutTheVariablesOfTheCrontab(t *testing.T) {
 	h := startHost(t)
 	backfill := recipe.Code(t, oncePage, "Backfill a missed period")

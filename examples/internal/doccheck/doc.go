@@ -7,7 +7,7 @@
 //
 //   - every Go code block in a Markdown file compiles against the workspace;
 //   - so do the release's Go blocks, Example functions and example programs, which need the git history;
-//   - the test in docs/usage.md passes;
+//   - the test in docs/usage.md passes, and the function trigger in docs/patterns.md loses no trigger;
 //   - every relative link and image leads to a tracked file, and every anchor to a heading;
 //   - every page and anchor under docs/ that a Go, YAML or shell file mentions exists;
 //   - every path in the clone that a shell block names exists;

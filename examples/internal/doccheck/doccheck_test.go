@@ -47,6 +47,32 @@ func TestTheManualsExampleOfATestPasses(t *testing.T) {
 	assert.Contains(t, string(output), "--- PASS: TestSend")
 }
 
+// triggerHeader turns the manual's function trigger into a file.
+const triggerHeader = `package recipe
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock"
+)
+
+`
+
+func TestTheManualsRecipeMergesTriggersAndLosesNone(t *testing.T) {
+	directory := t.TempDir()
+	function := filepath.Join(directory, "trigger.go")
+	tests := filepath.Join(directory, "trigger_test.go")
+	code := recipe.Code(t, "docs/patterns.md", "Merge triggers into one more run")
+	require.NoError(t, os.WriteFile(function, []byte(triggerHeader+code), 0o600))
+	require.NoError(t, os.WriteFile(tests, []byte(recipe.File(t, "examples/internal/doccheck/testdata/trigger_test.go")), 0o600))
+
+	output, err := exec.CommandContext(t.Context(), "go", "test", "-v", function, tests).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	assert.Contains(t, string(output), "--- PASS: TestTriggers")
+}
+
 func TestLinksAndPageReferencesResolve(t *testing.T) {
 	for _, problem := range trackedFiles(t).brokenLinks() {
 		t.Error(problem)
