@@ -23,12 +23,14 @@ RECOMMENDATIONS:
    before an extension is due, and nodes are assumed to fail independently. The
    default restart guard is the longer of the TTLs for Go and for redlock run.
 
-   The printed Go options set NodeTimeout. The command line has -node-timeout
-   if the default of 50ms is too short, or if you have set a node timeout, which
-   the plan replaces. Retries last for three node timeouts, if that exceeds
-   their default of 400ms. If -nodes has only one node, plan leaves both values
-   unset, also with -rtt. The default is then 1.5s, with retries for 3s. If you
-   pass -retry-for, the plan uses that value.
+   The printed Go options set NodeTimeout. The printed command line has
+   -node-timeout if the default of 50ms is too short, or to override a node
+   timeout that you have set. Plan recommends retries for three node timeouts if
+   that exceeds their default of 400ms.
+
+   If -nodes has only one node, plan recommends the defaults for one node, even
+   with -rtt: a node timeout of 1.5s, and retries for 3s. With any number of
+   nodes, a -retry-for that you pass replaces the recommended value.
 
    With -loss-guard, plan compares 3, 4 and 5 nodes, shows when locks are
    delayed, and warns if the delay does not fit -period or -crash-wait.
@@ -38,4 +40,5 @@ COMMAND COUNTS:
    scripts, as total_commands_processed does. A skip is a lock attempt on a
    held lock. A wait includes acquiring and releasing the lock afterwards. The
    library keeps its connections open, whereas each redlock run connects anew.
-   The counts assume no minimum hold.`
+   The counts include the tracking of a lock that is held for over 250ms, and
+   assume no minimum hold.`
