@@ -36,7 +36,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	s := settings{command: commandLine(b.Use, args), workload: new(workload.Config)}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.BoolVar(&s.quick, "quick", false, "check the predictions in a short run; timings are not reliable")
+	flags.BoolVar(&s.quick, "quick", false, "check the predicted counts in a short run, whose timings are not reliable")
 	flags.IntVar(&s.rounds, "rounds", 0, fmt.Sprintf("repeat each timed measurement `n` times (default %d, or 1 with -quick)", b.Rounds))
 	flags.StringVar(&s.out, "out", b.Out, "write the report (benchmarks.md), charts and data to this `folder`")
 	flags.StringVar(&s.render, "render", "", "rebuild the report and charts from the data in this `folder`, without measuring")
@@ -133,7 +133,8 @@ func names(scenarios []scenario.Scenario) []string {
 func (b *Bench) help(flags *flag.FlagSet, w io.Writer) {
 	fmt.Fprintf(w, `usage: %[1]s [flags]
 
-Starts local Redis nodes, benchmarks locks on them and writes a report.
+Starts local Redis nodes, benchmarks locks on them and writes a report. It also checks the
+number of commands that the nodes receive against a prediction.
 
 Example:
   %[1]s -quick -only throughput
