@@ -74,7 +74,7 @@ func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
 	assert.Regexp(t, `^settle \d{4}-\d\d-\d\d\n$`, h.journal("settle"))
 	assert.Empty(t, h.journal("redlock"))
 
-	assert.Regexp(t, `settle +ok`, h.run(0, typed(t, recipe.Code(t, oncePage, "See whether it ran"))))
+	assert.Regexp(t, `settle +ok`, h.run(0, "redlock status settle"))
 	assert.Contains(t, h.run(0, typed(t, recipe.Code(t, oncePage, "Skip a run"))), "No host will run settle")
 	assert.Contains(t, h.run(0, recipe.Code(t, runbook, "Runbook")), "settle#done:")
 	assert.Equal(t, "scheduler\n", h.run(0, recipe.Code(t, "docs/command.md", "A daemon with standbys")))
@@ -86,6 +86,12 @@ func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
 	remove := regexp.MustCompile(`.*redis-cli EVAL.*`).FindString(recipe.Code(t, runbook, "A lock stays held"))
 	assert.Equal(t, "1\n", h.run(0, strings.Replace(remove, "KEY VALUE", "locks:import foreign", 1)))
 	h.assertNothingWasDenied()
+}
+
+func TestTheDoctorStepOfFromCronNeedsOnlyTheEarlierSteps(t *testing.T) {
+	step := regexp.MustCompile("(?m)^4\\. .*`(.* redlock doctor)`").FindStringSubmatch(recipe.File(t, oncePage))
+	require.NotNil(t, step)
+	assert.Empty(t, findings(startHost(t).run(0, "unset REDLOCK_NODES_FILE REDLOCK_PREFIX REDLOCK_TTL\n"+step[1])))
 }
 
 func TestTheScriptThatLocksItselfHoldsItsLockHoweverItIsStarted(t *testing.T) {
