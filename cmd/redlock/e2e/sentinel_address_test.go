@@ -70,7 +70,7 @@ func (nodes nodeList) useEveryCommand(t *testing.T, name string, master *process
 	inspect := nodes.command(t, "inspect "+name)
 	inspect.run()
 	assert.Contains(t, inspect.output(), "crashed")
-	nodes.run(t, 0, "unlock -even-if-alive -delay 10ms -token "+strings.TrimSpace(crashed.output())+"/crashed "+name)
+	nodes.run(t, 0, "unlock -yes -reason test -even-if-alive -delay 10ms -token "+strings.TrimSpace(crashed.output())+"/crashed "+name)
 	eventually(t, "the key is gone", func() bool { return fleet{master}.holds(t, name) == 0 })
 }
 
