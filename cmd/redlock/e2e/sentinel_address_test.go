@@ -191,11 +191,12 @@ func TestASentinelAddressHasTLSAndTwoPasswordsThatAreNeverShown(t *testing.T) {
 		{flags: ofSentinel + ofMaster},
 		{flags: ofSentinel + file("master-secret")},
 		{flags: bare + ofMaster + file("sentinel-secret")},
-		{flags: bare + ofMaster, refusal: "before the @: NOAUTH"},
-		{flags: bare + file("master-secret"), refusal: "before the @: .*WRONGPASS"},
+		{flags: bare + ofMaster, refusal: "NOAUTH.*before the @"},
+		{flags: bare + file("master-secret"), refusal: "WRONGPASS.*before the @.*password=\\)"},
+		{flags: ofSentinel + "&username=locks", refusal: "password= in (an|the) address"},
 		{flags: ofSentinel, refusal: "password= in (an|the) address"},
 		{flags: strings.Replace(ofSentinel, "=locks", "=other", 1) + ofMaster, refusal: "no master has this master_name"},
-		{flags: byName + ofMaster, refusal: "certificate is not valid"},
+		{flags: byName + ofMaster, refusal: "certificate.*localhost"},
 	} {
 		for _, line := range []string{"run %s lock true", "once -period 8760h -tz UTC %s job true", "status %s", "doctor -watch 50ms %s"} {
 			line = fmt.Sprintf(line, "-ca "+filepath.Join(dir, "cert.pem")+" -nodes "+tc.flags)

@@ -151,7 +151,7 @@ func sentinelError(err error) error {
 	case hasReply(err, []string{unknownCommand}):
 		return errNotASentinel
 	case IsRefusedLogin(err):
-		return fmt.Errorf("check the password before the @: %w", err) // first, because a summary truncates the reply
+		return fmt.Errorf("%w (Sentinels get the login before the @; the master's is username= and password=)", err)
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return fmt.Errorf("%w (for TLS, use rediss://)", err)
 	default:

@@ -13,9 +13,9 @@ import (
 	"github.com/quorumlock/redlock/internal/testbed/sentinel"
 )
 
-func openGroup(t *testing.T, url string) *redlock.Client {
+func openGroup(t *testing.T, url string, opts *redlock.Options) *redlock.Client {
 	t.Helper()
-	client, err := redlock.Open([]string{url}, patient())
+	client, err := redlock.Open([]string{url}, opts)
 	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
@@ -26,7 +26,7 @@ func TestAClientFromASentinelAddressKeepsItsLockWhenItsSentinelDiesWithTheMaster
 	g := sentinel.Start(t, process.Config{})
 	inUse := g.StartSentinel()
 	require.NoError(t, g.Sentinel.Kill())
-	client := openGroup(t, g.URL(inUse, g.Sentinel))
+	client := openGroup(t, g.URL(inUse, g.Sentinel), patient())
 	lock := acquire(t, client, "job", failoverTTL)
 	eventually(t, bound, "the replica has the key", func() bool { return holdsLock(asMaster(t, g.Replica), lock) })
 
@@ -48,7 +48,7 @@ func TestCloseDisconnectsFromTheSentinels(t *testing.T) {
 		return strings.Count(fmt.Sprint(list), "\n") - 1
 	}
 
-	client := openGroup(t, g.URL(g.Sentinel))
+	client := openGroup(t, g.URL(g.Sentinel), patient())
 	require.NoError(t, client.Connect(t.Context()))
 	require.Positive(t, otherClients())
 
@@ -63,8 +63,28 @@ func TestMistakesThatOnlyTheSentinelsRevealFailWithoutAWait(t *testing.T) {
 		strings.Replace(g.URL(g.Sentinel), "=locks", "=other", 1): "no master has this master_name",
 		g.URL(g.Master): "not a Sentinel",
 	} {
-		_, err := openGroup(t, url).Acquire(t.Context(), "job", failoverTTL)
+		_, err := openGroup(t, url, patient()).Acquire(t.Context(), "job", failoverTTL)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		assert.ErrorContains(t, err, want)
 	}
+}
+
+func TestACallRetriesIfAllSentinelsTimeOut(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	url := strings.Replace(g.URL(g.Sentinel), "read_timeout=1m0s", "read_timeout=50ms", 1)
+	opts := patient()
+	opts.RetryFor = bound
+	client := openGroup(t, url, opts)
+
+	require.NoError(t, g.Sentinel.Pause())
+	acquired := make(chan error, 1)
+	go func() {
+		_, err := client.TryAcquire(t.Context(), "job", failoverTTL)
+		acquired <- err
+	}()
+	eventually(t, bound, "a lookup has timed out", func() bool { return client.Health()[0].Err != nil })
+
+	require.NoError(t, g.Sentinel.Resume())
+	assert.NoError(t, <-acquired)
 }

@@ -98,10 +98,15 @@ func (s *Settings) loadPassword() error {
 // warnAboutIgnoredUsers logs the addresses that have a user name but no password.
 func (s *Settings) warnAboutIgnoredUsers() {
 	for _, a := range s.addresses {
-		for _, login := range a.Logins() {
-			if err := redisnode.CheckUser(login); err != nil {
-				s.logger().Warn("ignoring a "+err.Error()+", or use -password-file", "node", a.Addr)
+		beforeAt := a.Options
+		if a.IsGroup() {
+			beforeAt = a.SentinelOptions
+			if redisnode.CheckUser(a.Options) != nil {
+				s.logger().Warn("ignoring username= without a password: add password=, or use -password-file", "node", a.Addr)
 			}
+		}
+		if err := redisnode.CheckUser(beforeAt); err != nil {
+			s.logger().Warn("ignoring a "+err.Error()+", or use -password-file", "node", a.Addr)
 		}
 	}
 }
