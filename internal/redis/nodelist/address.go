@@ -35,6 +35,7 @@ var (
 	hasScheme   = regexp.MustCompile(`^` + anyScheme)
 	secondURL   = regexp.MustCompile(`:/.*` + redisScheme)
 	validHost   = lazily(`^(\[.+\]|([\pL\pN_][\pL\pM\pN_-]*\.?)+)$`)
+	withOptions = regexp.MustCompile(`^[\w.-]+:\d+[/\d]*[?&]`)
 	assignment  = regexp.MustCompile(`^(export$|\w+=)`)
 	hostAndPort = lazily(`^(\[[^\]]+\]|[\pL\pN._-]+):\d+(/\d*)?$`)
 )
@@ -53,13 +54,13 @@ func parseAddress(entry string) (Address, error) {
 		return Address{}, errors.New("a second YAML document starts here: give only one list")
 	case bare && strings.HasSuffix(entry, ":"):
 		return Address{}, errors.New("not an address: the port is missing, or this is a YAML key, which is allowed only once, before the list")
-	case bare && strings.Contains(entry, "master_name="):
-		return Address{}, errors.New("a Sentinel group is one URL: " + sentinelAdvice)
+	case bare && withOptions.MatchString(entry):
+		return Address{}, errors.New("an address with options is one URL, with addr= for each further server: for a Sentinel group, " + sentinelAdvice)
 	case bare && strings.Contains(entry, "@"):
 		return Address{}, fmt.Errorf("an address with a password must start with redis:// or rediss://; if this is the end of a password, %w", ErrEncode)
 	case bare && !hostAndPort().MatchString(entry):
 		return Address{}, errors.New("not an address: write redis://HOST:PORT, rediss://HOST:PORT, unix:///PATH or HOST:PORT; in a file, start comments with #")
-	case secondURL.MatchString(entry):
+	case secondURL.MatchString(entry) && !strings.Contains(entry, "addr=redis"): // parseURL explains that mistake
 		return Address{}, errors.New("two URLs run together: separate them with a comma")
 	case bare:
 		entry = "redis://" + entry

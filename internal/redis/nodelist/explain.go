@@ -20,10 +20,10 @@ var foreignForms = []struct {
 	advice string
 }{
 	{schemeWith("sentinel"), sentinelAdvice},
-	{option("sentinelMasterId|master_set|masterName|service_name|sentinels?"), sentinelAdvice},
+	{option("sentinelMasterId|master_set|masterName|master|service_name|sentinels?"), sentinelAdvice},
 	{schemeWith("cluster"), "write redis://HOST:PORT?cluster=true, which makes the whole Cluster one node"},
 	{schemeWith("socket|[+-]unix"), "write unix:///PATH"},
-	{option("password|username|user"), "write redis://[USER]:PASSWORD@HOST:PORT"},
+	{option("password|username|user"), "write redis://[USER]:PASSWORD@HOST:PORT, or add master_name= for a Sentinel group"},
 	{option("ssl_cert_reqs|ssl_check_hostname"), "write rediss://HOST:PORT, and add ?skip_verify=true only to accept any certificate"},
 	{option("ssl_ca_certs|ssl_certfile|ssl_keyfile"), "write rediss://HOST:PORT, and use -ca, -cert and -key, or TLSConfig with redlock.New"},
 	{option("ssl|tls"), "write rediss://HOST:PORT for TLS, or redis://HOST:PORT for plaintext"},
@@ -70,7 +70,7 @@ func explain(entry string, err error) error {
 
 // explainGroup is like explain for the address of a Sentinel group.
 func explainGroup(entry string, err error) error {
-	public, _, _ := strings.Cut(entry, "password=") // what looks like a later option may be a part of the password
+	public := strings.SplitAfter(entry, "password=")[0] // what looks like a later option may be a part of the password
 	if refusal := checkEachOption(public, "master_name=any&"); refusal != nil {
 		return refusal
 	}

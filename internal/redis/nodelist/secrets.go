@@ -17,7 +17,7 @@ func (a Address) Logins() []*redis.Options {
 
 // These patterns are greedy, because a password that is not percent-encoded may contain any character.
 var (
-	queryPassword = regexp.MustCompile(`(?is)([?&]\w*password=).*`)
+	queryPassword = regexp.MustCompile(`(?is)(\?.*?password=).*`)
 	userAndSecret = regexp.MustCompile(`(?s)(\w+://).*@|[^\s:]*:.*@`)
 )
 

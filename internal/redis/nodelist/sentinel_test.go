@@ -1,6 +1,7 @@
 package nodelist_test
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +36,16 @@ func TestASentinelGroupIsOneAddressWithTwoLogins(t *testing.T) {
 	assert.ErrorContains(t, err, "does not support a Sentinel group")
 }
 
+func TestAnAddressWithOptionsSurvivesTheJSONEncoder(t *testing.T) {
+	const url = "redis://s1:26379?master_name=locks&addr=s2:26379&password=secret"
+	encoded, err := json.Marshal([]string{url})
+	require.NoError(t, err)
+	require.NotContains(t, string(encoded), "&")
+
+	assert.Equal(t, url, parseGroup(t, string(encoded)).URL)
+	assert.NotContains(t, nodelist.Redact(string(encoded)), "secret")
+}
+
 func TestTheTimeoutsForSentinelsAreShortUnlessTheAddressSetsThem(t *testing.T) {
 	for options, want := range map[string]time.Duration{
 		"":                                 500 * time.Millisecond,
@@ -57,25 +68,30 @@ func TestEachServerOfAGroupIsVerifiedByTheRightName(t *testing.T) {
 func TestMistakesInASentinelAddressAreNamedWithoutThePassword(t *testing.T) {
 	const group = "redis://s1:26379?master_name=locks"
 	for text, want := range map[string]string{
-		group + "&replica_only=true":               "locks need the master",
-		group + "&route_by_latency=1":              "locks need the master",
-		group + "&route_randomly=true":             "locks need the master",
-		group + "&master_name=other":               "master_name= must be given once",
-		"redis://s1:26379?master_name=":            "master_name= must be given once",
-		group + "&cluster=true":                    "either a Cluster or a Sentinel group",
-		group + "&addr=s2":                         "one HOST:PORT",
-		group + "&addr=:26379":                     "one HOST:PORT",
-		"unix:///s.sock?master_name=locks":         "no socket path",
-		"redis://s1:1,s2:1?master_name=locks":      "one URL.*&addr=",
-		"redis+sentinel://s1:1?master_name=locks":  "write redis://.*master_name=NAME",
-		group + "&username=u&ssl=true&password=x":  "option ssl= is unknown",
-		group + "&password=secret+secret":          "%2B",
-		group + "&password=x&secret=secret":        "& is %26",
-		group + "&password=secret#secret":          "# is %23",
-		group + "&password=secret%secret":          "% is %25",
-		group + "&sentinel_password=secret":        `\[USER:PASSWORD@\]SENTINEL`,
-		group + ",redis://s2:1?master_name=locks":  "same master_name",
-		"redis://:secret/x@s1:1?master_name=locks": "/ is %2F",
+		group + "&replica_only=true":                "locks need the master",
+		group + "&route_by_latency=1":               "locks need the master",
+		group + "&route_randomly=true":              "locks need the master",
+		group + "&master_name=other":                "master_name= must be given once",
+		"redis://s1:26379?master_name=":             "master_name= must be given once",
+		group + "?password=secret":                  "runs into the next option",
+		group + "%26password=secret":                "runs into the next option",
+		group + "&addr=redis://s2:1":                "one HOST:PORT",
+		group + "&addr=s2:1,s3:1&password=secret":   "addr= for each further server",
+		"redis://s1:1?master=locks&password=secret": "master=.*master_name=NAME",
+		group + "&cluster=true":                     "either a Cluster or a Sentinel group",
+		group + "&addr=s2":                          "one HOST:PORT",
+		group + "&addr=:26379":                      "one HOST:PORT",
+		"unix:///s.sock?master_name=locks":          "no socket path",
+		"redis://s1:1,s2:1?master_name=locks":       "one URL.*&addr=",
+		"redis+sentinel://s1:1?master_name=locks":   "write redis://.*master_name=NAME",
+		group + "&username=u&ssl=true&password=x":   "option ssl= is unknown",
+		group + "&password=secret+secret":           "%2B",
+		group + "&password=x&secret=secret":         "& is %26",
+		group + "&password=secret#secret":           "# is %23",
+		group + "&password=secret%secret":           "% is %25",
+		group + "&sentinel_password=secret":         "option sentinel_password= is unknown",
+		group + ",redis://s2:1?master_name=locks":   "same master_name",
+		"redis://:secret/x@s1:1?master_name=locks":  "/ is %2F",
 	} {
 		_, err := nodelist.ParseSlice(strings.Split(text, ","))
 		require.Error(t, err, text)

@@ -80,6 +80,7 @@ func unwrap(text string) string {
 
 // parse parses text, which was joined from the given number of slice elements, or from none.
 func parse(text string, isFile bool, elements int) ([]Address, error) {
+	text = strings.ReplaceAll(text, `\u0026`, "&") // as the JSON encoders of Go and Helm write it
 	text = trim(lineBreak.ReplaceAllString(text, "\n"))
 	text = trim(quotedList.ReplaceAllString(text, "$1$2$3"))
 	s := scanner{oneLine: !strings.Contains(strings.TrimSpace(text), "\n"), joined: elements > 1}
