@@ -88,3 +88,19 @@ func TestACallRetriesIfAllSentinelsTimeOut(t *testing.T) {
 	require.NoError(t, g.Sentinel.Resume())
 	assert.NoError(t, <-acquired)
 }
+
+func TestALoginThatASentinelRefusesIsNotBlamedOnTheMaster(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	_, err := g.Sentinel.Do("ACL", "SETUSER", "default", ">secret")
+	require.NoError(t, err)
+
+	for _, client := range []*redlock.Client{
+		openGroup(t, g.URL(g.Sentinel), patient()),
+		fromClients(t, patient(), failoverClient(t, g.Options())),
+	} {
+		err := client.Connect(t.Context())
+		require.ErrorContains(t, err, "NOAUTH")
+		assert.NotContains(t, err.Error(), "from the master")
+	}
+}
