@@ -54,6 +54,7 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 		"-metrics :0 -backend sim":    "-metrics needs in-process clients and a real-time backend",
 		"-backend urls -urls URL,URL": "want 3, 5 or 7",
 		"-backend urls -nodes 5 -urls URL,URL,URL": "-nodes 5 with 3 -urls",
+		"-backend urls -urls URL?master_name=a":    "a Sentinel group",
 		"-backend process -servers no-such-server": "executable file not found",
 	} {
 		status, out := chaos(t, strings.Fields(strings.ReplaceAll(args, "URL", url))...)

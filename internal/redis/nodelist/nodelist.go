@@ -45,21 +45,31 @@ func ParseSlice(elements []string) ([]Address, error) {
 	return addresses, cmp.Or(CheckSchemes(addresses, false), CheckGroups(addresses))
 }
 
-// Options is like [ParseSlice], but returns only the options, and therefore rejects a Cluster and a
-// Sentinel group.
-func Options(elements []string) ([]*redis.Options, error) {
+// ParseServers is like [ParseSlice], but rejects a Cluster and a Sentinel group.
+func ParseServers(elements []string) ([]Address, error) {
 	addresses, err := ParseSlice(elements)
 	if err != nil {
 		return nil, err
 	}
-	nodes := make([]*redis.Options, len(addresses))
-	for i, a := range addresses {
+	for _, a := range addresses {
 		switch {
 		case a.IsCluster():
 			return nil, fmt.Errorf("%s: this command needs standalone servers, and does not support cluster=true", a.Position)
 		case a.IsGroup():
 			return nil, fmt.Errorf("%s: this command needs standalone servers, and does not support a Sentinel group", a.Position)
 		}
+	}
+	return addresses, nil
+}
+
+// Options is like [ParseServers], but returns only the options.
+func Options(elements []string) ([]*redis.Options, error) {
+	addresses, err := ParseServers(elements)
+	if err != nil {
+		return nil, err
+	}
+	nodes := make([]*redis.Options, len(addresses))
+	for i, a := range addresses {
 		nodes[i] = a.Options
 	}
 	return nodes, nil
