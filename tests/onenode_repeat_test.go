@@ -120,8 +120,16 @@ func TestAReleaseOnOneNodeOutlastsABriefFaultAfterItsContextHasEnded(t *testing.
 	}
 }
 
-func TestTheRetriesOfAReleaseOnOneNodeEndBeforeTheDeadline(t *testing.T) {
-	for name, fault := range map[string]oneNodeFault{"LOADING": errorReplies(loadingReply, time.Hour), "resets": resets(time.Hour)} {
+func TestTheRetriesOfAReleaseOnOneNodeEndInTime(t *testing.T) {
+	for name, tc := range map[string]struct {
+		fault oneNodeFault
+		grace time.Duration // how long Release may continue after its deadline
+	}{
+		"LOADING": {fault: errorReplies(loadingReply, time.Hour)},
+		// The delete may have been lost with the connection, and a new connection can take longer than
+		// the caller has left. Release documents that it then waits up to a second longer.
+		"resets": {fault: resets(time.Hour), grace: time.Second},
+	} {
 		for limit := 100 * ms; limit <= time.Second; limit += 100 * ms {
 			withNetwork(t, 1, 0, func(t *testing.T, n *network) {
 				client := n.client(t, nil)
@@ -129,9 +137,13 @@ func TestTheRetriesOfAReleaseOnOneNodeEndBeforeTheDeadline(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
 
-				n.beginAtOnce(fault)
+				began := time.Now()
+				n.beginAtOnce(tc.fault)
 				assert.ErrorIs(t, lock.Release(ctx), redlock.ErrNoQuorum, name)
-				assert.NoError(t, ctx.Err(), "%s, within %v", name, limit)
+				if tc.grace == 0 {
+					assert.NoError(t, ctx.Err(), "%s, within %v", name, limit)
+				}
+				assert.LessOrEqual(t, time.Since(began), limit+tc.grace, name)
 			})
 		}
 	}
