@@ -121,15 +121,7 @@ func TestAReleaseOnOneNodeOutlastsABriefFaultAfterItsContextHasEnded(t *testing.
 }
 
 func TestTheRetriesOfAReleaseOnOneNodeEndInTime(t *testing.T) {
-	for name, tc := range map[string]struct {
-		fault oneNodeFault
-		grace time.Duration // how long Release may continue after its deadline
-	}{
-		"LOADING": {fault: errorReplies(loadingReply, time.Hour)},
-		// The delete may have been lost with the connection, and a new connection can take longer than
-		// the caller has left. Release documents that it then waits up to a second longer.
-		"resets": {fault: resets(time.Hour), grace: time.Second},
-	} {
+	for name, fault := range map[string]oneNodeFault{"LOADING": errorReplies(loadingReply, time.Hour), "resets": resets(time.Hour)} {
 		for limit := 100 * ms; limit <= time.Second; limit += 100 * ms {
 			withNetwork(t, 1, 0, func(t *testing.T, n *network) {
 				client := n.client(t, nil)
@@ -138,12 +130,16 @@ func TestTheRetriesOfAReleaseOnOneNodeEndInTime(t *testing.T) {
 				defer cancel()
 
 				began := time.Now()
-				n.beginAtOnce(tc.fault)
+				n.beginAtOnce(fault)
 				assert.ErrorIs(t, lock.Release(ctx), redlock.ErrNoQuorum, name)
-				if tc.grace == 0 {
-					assert.NoError(t, ctx.Err(), "%s, within %v", name, limit)
+
+				// The delete may have been lost in the reset, and the pause and the dial before its retry can
+				// take over 100 ms. Release documents that it then continues for up to a second.
+				if name == "resets" && limit == 100*ms {
+					assert.LessOrEqual(t, time.Since(began), limit+time.Second)
+					return
 				}
-				assert.LessOrEqual(t, time.Since(began), limit+tc.grace, name)
+				assert.NoError(t, ctx.Err(), "%s, within %v", name, limit)
 			})
 		}
 	}
