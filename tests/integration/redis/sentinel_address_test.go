@@ -1,9 +1,13 @@
 package redis_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -11,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testbed/process"
 	"github.com/quorumlock/redlock/internal/testbed/sentinel"
+	"github.com/quorumlock/redlock/internal/testbed/soak"
 )
 
 func openGroup(t *testing.T, url string, opts *redlock.Options) *redlock.Client {
@@ -69,8 +74,33 @@ func TestMistakesThatOnlyTheSentinelsRevealFailWithoutAWait(t *testing.T) {
 	}
 }
 
+// An expiredConn is a connection on which every read times out at once.
+type expiredConn struct{ net.Conn }
+
+func (c expiredConn) SetReadDeadline(time.Time) error { return c.Conn.SetReadDeadline(time.Unix(1, 0)) }
+
 func TestACallRetriesIfAllSentinelsTimeOut(t *testing.T) {
 	t.Parallel()
+	const failedLookups = 5
+	var dials atomic.Int64
+	opt := sentinel.Start(t, process.Config{}).Options()
+	opt.ReadTimeout, opt.MaxRetries = bound, -1
+	opt.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err == nil && dials.Add(1) <= failedLookups {
+			conn = expiredConn{conn}
+		}
+		return conn, err
+	}
+	opts := patient()
+	opts.RetryFor = bound
+
+	_, err := fromClients(t, opts, failoverClient(t, opt)).TryAcquire(t.Context(), "job", failoverTTL)
+	assert.NoError(t, err)
+}
+
+func TestSoakACallOutlastsAPauseOfAllSentinels(t *testing.T) {
+	soak.Only(t)
 	g := sentinel.Start(t, process.Config{})
 	url := strings.Replace(g.URL(g.Sentinel), "read_timeout=1m0s", "read_timeout=50ms", 1)
 	opts := patient()
