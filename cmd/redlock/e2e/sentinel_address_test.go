@@ -77,8 +77,7 @@ func (nodes nodeList) useEveryCommand(t *testing.T, name string, master *process
 // awaitReplication waits until the group's replica has all writes.
 func awaitReplication(t *testing.T, g *sentinel.Group) {
 	t.Helper()
-	_, err := g.Master.Do("SET", "replicated", t.Name(), "EX", "600")
-	require.NoError(t, err)
+	fleet{g.Master}.do(t, "SET replicated yes EX 600")
 	eventually(t, "the replica has the last write", func() bool { return fleet{g.Replica}.holds(t, "replicated") == 1 })
 }
 
@@ -160,28 +159,18 @@ func TestAFailoverClientAndTheCommandExcludeEachOther(t *testing.T) {
 	nodes.run(t, 75, "run lock true")
 }
 
-func mustDo(t *testing.T, s *process.Server, args ...string) {
-	t.Helper()
-	_, err := s.Do(args...)
-	require.NoError(t, err)
-}
-
 func TestASentinelAddressHasTLSAndTwoPasswordsThatAreNeverShown(t *testing.T) {
 	dir := t.TempDir()
 	authority, err := process.NewAuthority(dir)
 	require.NoError(t, err)
 	g := sentinel.Start(t, process.Config{TLS: authority, AppendOnly: true})
-	mustDo(t, g.Master, "CONFIG", "SET", "requirepass", "master-secret")
-	mustDo(t, g.Sentinel, "ACL", "SETUSER", "default", ">sentinel-secret")
+	fleet{g.Master}.do(t, "CONFIG SET requirepass master-secret")
+	fleet{g.Sentinel}.do(t, "ACL SETUSER default >sentinel-secret")
 
 	bare := g.URL(g.Sentinel)
 	ofSentinel := strings.Replace(bare, "://", "://:sentinel-secret@", 1)
 	const ofMaster = "&password=master-secret"
-	file := func(password string) string {
-		name := filepath.Join(t.TempDir(), "password")
-		require.NoError(t, os.WriteFile(name, []byte(password+"\n"), 0o600))
-		return " -password-file " + name
-	}
+	file := func(password string) string { return " -password-file " + writeFile(t, password+"\n") }
 	byName := strings.Replace(ofSentinel, "127.0.0.1", "localhost", 1) // the certificate lacks this name
 
 	for _, tc := range []struct {
@@ -212,9 +201,8 @@ func TestASentinelAddressHasTLSAndTwoPasswordsThatAreNeverShown(t *testing.T) {
 
 func TestOnePasswordFileServesAGroupWhoseSentinelsNeedNoPassword(t *testing.T) {
 	g := sentinel.Start(t, process.Config{})
-	mustDo(t, g.Master, "CONFIG", "SET", "requirepass", "secret")
-	file := filepath.Join(t.TempDir(), "password")
-	require.NoError(t, os.WriteFile(file, []byte("secret\n"), 0o600))
+	fleet{g.Master}.do(t, "CONFIG SET requirepass secret")
+	file := writeFile(t, "secret\n")
 
 	nodeList(g.URL(g.Sentinel)).run(t, 0, "run -password-file "+file+" lock true")
 }
@@ -243,21 +231,21 @@ func TestAPrintedCommandOmitsThePasswordInAQuery(t *testing.T) {
 func TestDoctorReportsTheSettingsOfASentinelGroup(t *testing.T) {
 	g := sentinel.Start(t, process.Config{AppendOnly: true})
 	nodes := nodeList(g.URL(g.Sentinel))
-	mustDo(t, g.Master, "CONFIG", "SET", "repl-diskless-sync-delay", "5")
+	fleet{g.Master}.do(t, "CONFIG SET repl-diskless-sync-delay 5")
 
 	report := nodes.run(t, 0, "doctor -watch 50ms -ttl 3s")
 	for _, problem := range []string{"fewer than two replicas", "min-replicas-to-write is 0", "repl-diskless-sync-delay is not 0", "TTL is below 4s"} {
 		assert.Regexp(t, "WARN +A2 failover .*"+problem, report)
 	}
 
-	mustDo(t, g.Master, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
+	fleet{g.Master}.do(t, "CONFIG SET repl-diskless-sync-delay 0")
 	host, port, _ := strings.Cut(g.Master.Addr(), ":")
-	mustDo(t, process.Nodes(t, 1, process.Config{})[0], "REPLICAOF", host, port)
+	fleet(process.Nodes(t, 1, process.Config{})).do(t, "REPLICAOF "+host+" "+port)
 	eventually(t, "the master has two replicas", func() bool {
 		info, err := g.Master.Do("INFO", "replication")
 		return err == nil && strings.Contains(fmt.Sprint(info), "connected_slaves:2")
 	})
-	mustDo(t, g.Master, "CONFIG", "SET", "min-replicas-to-write", "1")
+	fleet{g.Master}.do(t, "CONFIG SET min-replicas-to-write 1")
 	assert.NotContains(t, nodes.run(t, 0, "doctor -watch 50ms"), "A2 failover")
 
 	foreign := sentinel.Start(t, process.Config{}).Sentinel
