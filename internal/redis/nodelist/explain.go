@@ -70,8 +70,9 @@ func explain(entry string, err error) error {
 
 // explainGroup is like explain for the address of a Sentinel group.
 func explainGroup(entry string, err error) error {
-	public := strings.SplitAfter(entry, "password=")[0] // what looks like a later option may be a part of the password
-	if refusal := checkEachOption(public, "master_name=any&"); refusal != nil {
+	// A password may contain an &, so the error must not name an option that follows password=.
+	untilPassword := strings.SplitAfter(entry, "password=")[0]
+	if refusal := checkEachOption(untilPassword, "master_name=any&"); refusal != nil {
 		return refusal
 	}
 
@@ -85,7 +86,7 @@ func explainGroup(entry string, err error) error {
 var optionName = regexp.MustCompile(`^[A-Za-z_]+=`)
 
 // checkEachOption returns an error that names the first option that makes a valid URL invalid, or nil.
-// It tries each option after the required options.
+// It parses each option separately, with the prefix required.
 func checkEachOption(entry, required string) error {
 	base, query, _ := strings.Cut(entry, "?")
 	if _, err := parseURL(base); err != nil {

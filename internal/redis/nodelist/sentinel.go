@@ -69,7 +69,7 @@ func checkGroupOptions(u *url.URL, query url.Values) error {
 		return errors.New("a Sentinel group has no socket path: " + sentinelAdvice)
 	case len(names) > 1 || names[0] == "":
 		return errors.New("the option master_name= must be given once, with the name that the Sentinels monitor")
-	case strings.ContainsAny(names[0], `=?&\`): // the name is printed, and may have swallowed the password
+	case strings.ContainsAny(names[0], `=?&\`): // such a name may contain the password, and names are logged
 		return errors.New("the option master_name= runs into the next option: separate the options with a plain &")
 	case query.Has("cluster") && query.Get("cluster") != "false":
 		return errors.New("an address is either a Cluster or a Sentinel group: remove cluster= or master_name=")
