@@ -101,7 +101,7 @@ var keyMutants = []mutant{
 		bug:  "a lock's keys have the TTL of an earlier caller that has given up",
 		edits: []edit{{
 			file: "internal/lock/retry/queue.go",
-			old:  "l.key = l.key.PassGrant(&l.waiter.spec)",
+			old:  "l.key = l.key.PassGrant(&l.spec)",
 			new:  "",
 		}},
 		trial: trial{"tests", "TestAnInheritedPlaceLeadsToTheCallersOwnLock"},

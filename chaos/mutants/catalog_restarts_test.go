@@ -149,7 +149,7 @@ var restartMutants = []mutant{
 		bug:  "a waiter does not watch a node that went down before its call",
 		edits: []edit{{
 			file: "internal/lock/retry/loop.go",
-			old:  "hook(l.waiter.spec.Probe())",
+			old:  "hook(l.spec.Probe())",
 			new:  "",
 		}},
 		trial: trial{"tests", "TestAWaiterNoticesANodeThatWentDownBeforeItsCall"},

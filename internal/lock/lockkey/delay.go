@@ -27,20 +27,21 @@ type Delay struct {
 	Key     *Key
 	Polling bool // do not use queues
 
-	// Stalled is called at most once, after a request for the missing vote has failed. If a node
-	// has refused the key, Stalled is not called during the first NodeTimeout, in which a contender
-	// may still roll back.
-	Stalled func(left time.Duration, replies nodeset.Partial)
-
 	voters  nodeset.Mask
 	replies nodeset.Partial // the votes, and the latest replies of the other nodes
 	end     time.Duration   // when every earlier lock has expired
 	tries   int
+	stalled bool // the StallFunc was called
 }
+
+// A StallFunc is called at most once, after a request for the missing vote has failed. If a node
+// has refused the key, it is not called during the first NodeTimeout, in which a contender may
+// still roll back.
+type StallFunc func(left time.Duration, replies nodeset.Partial)
 
 // Run waits until the lock may be returned. set must be a bare quorum whose validity counts from
 // start. Run returns the final result of the attempt, and the new start of its validity.
-func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Result, time.Duration) {
+func (d *Delay) Run(ctx context.Context, set Result, start time.Duration, onStall StallFunc) (Result, time.Duration) {
 	nodes := d.Key.nodes()
 	validity := d.Spec.Terms.Window()
 	if nodes.Now() >= start+validity {
@@ -51,7 +52,7 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 	d.end = nodes.Now() + d.Spec.LossWindow
 
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		voted := d.seekVote(ctx, pause, d.seekLimit(start+validity))
+		voted := d.seekVote(ctx, pause, d.seekLimit(start+validity), onStall)
 		// seekVote does not report that the caller has given up or the client is closing.
 		if err := cmp.Or(context.Cause(ctx), context.Cause(nodes.Activity.Draining)); err != nil {
 			return Result{Err: err}, start
@@ -138,7 +139,7 @@ func (d *Delay) extend(ctx context.Context) Result {
 
 // seekVote reports whether another node has accepted the key. It pauses before it returns false,
 // and takes at most limit in all.
-func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
+func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration, onStall StallFunc) bool {
 	nodes := d.Key.nodes()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -151,7 +152,7 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 	if nodes.Activity.IsDraining() { // the requests may have failed because the client is closed
 		return false
 	}
-	d.reportStall()
+	d.reportStall(onStall)
 
 	paused := nodes.Now()
 	if i, ok := d.refusingNode(); ok && !d.Polling {
@@ -170,12 +171,12 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 	return false
 }
 
-// reportStall calls Stalled, unless a contender may be about to delete its key.
-func (d *Delay) reportStall() {
+// reportStall calls onStall, unless a contender may be about to delete its key.
+func (d *Delay) reportStall(onStall StallFunc) {
 	left := d.end - d.Key.nodes().Now()
-	if d.Stalled != nil && (!d.isRefused() || d.Spec.LossWindow-left >= d.Spec.NodeTimeout) {
-		d.Stalled(max(left, 0), slices.Clone(d.replies))
-		d.Stalled = nil
+	if !d.stalled && (!d.isRefused() || d.Spec.LossWindow-left >= d.Spec.NodeTimeout) {
+		d.stalled = true
+		onStall(max(left, 0), slices.Clone(d.replies))
 	}
 }
 

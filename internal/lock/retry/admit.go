@@ -11,7 +11,7 @@ import (
 // admit prepares an attempt that has no key on any node yet. If it returns false, the loop is
 // interrupted or has a new step.
 func (l *Loop) admit() bool {
-	l.key = lockkey.New(&l.waiter.spec)
+	l.key = lockkey.New(&l.spec)
 	if !l.planner.waitsForSuspects() {
 		l.key.SkipSuspects()
 	}
@@ -38,7 +38,7 @@ func (l *Loop) probeOutage() bool {
 	}
 
 	start := nodes.Now()
-	report, ok := lockkey.ProbeQuorum(l.ctx, &l.waiter.spec)
+	report, ok := lockkey.ProbeQuorum(l.ctx, &l.spec)
 	if !ok {
 		l.Failed(report, start, nodes.Now()-start)
 	}

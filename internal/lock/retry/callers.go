@@ -32,7 +32,7 @@ type unfinishedWait struct {
 
 // join prepares the first step.
 func (l *Loop) join() {
-	s, key := l.scheduler, l.waiter.spec.Key
+	s, key := l.scheduler, l.spec.Key
 	if reply, ok := s.releases.Load(key); ok && !l.await(l.ctx, reply.(context.Context).Done(), nil) {
 		return
 	}
@@ -43,7 +43,8 @@ func (l *Loop) join() {
 		return
 	}
 
-	entry := s.waiters.Join(key, &l.waiter)
+	l.waiter = &waiter{spec: l.spec}
+	entry := s.waiters.Join(key, l.waiter)
 	l.place.entry = entry
 	l.step.queue = entry.Contended()
 	l.behind = entry.Ready() != nil

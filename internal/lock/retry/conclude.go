@@ -48,7 +48,7 @@ func (l *Loop) remainsOf(f *Failure) *Failure {
 	replies := slices.Clone(f.Replies)
 	for i := range replies {
 		replies[i].Found = token.Found{}
-		if replies[i].Vote.Failed() && nodes.Members[i].StillFails(l.waiter.spec.Key) {
+		if replies[i].Vote.Failed() && nodes.Members[i].StillFails(l.spec.Key) {
 			stillFailing++
 		}
 	}
@@ -105,11 +105,11 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 }
 
 // inUse returns the failure for a lock whose current holder no node has shown.
-func (l *Loop) inUse() *Failure { return &Failure{Class: Held, Name: l.waiter.spec.Name} }
+func (l *Loop) inUse() *Failure { return &Failure{Class: Held, Name: l.spec.Name} }
 
 // outage returns the failure for an outage that the client knows of, or nil.
 func (l *Loop) outage() *Failure {
-	spec := &l.waiter.spec
+	spec := &l.spec
 	replies := l.scheduler.nodes.Outage(node.OpAcquire, spec.Key)
 	if replies == nil {
 		return nil

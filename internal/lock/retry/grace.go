@@ -22,20 +22,20 @@ func (l *Loop) GraceLeft() time.Duration {
 	if began == 0 {
 		return 0
 	}
-	return max(began+l.waiter.spec.Terms.Grace()-nodes.Now(), 0)
+	return max(began+l.spec.Terms.Grace()-nodes.Now(), 0)
 }
 
 // AwaitGrace waits until the grace is over, or the attempt's keys need a renewal. It returns an error if
 // ctx ends or the client starts draining.
 func (l *Loop) AwaitGrace(ctx context.Context) error {
-	return l.holdBack(ctx, min(l.GraceLeft(), l.waiter.spec.Terms.Interval()))
+	return l.holdBack(ctx, min(l.GraceLeft(), l.spec.Terms.Interval()))
 }
 
 // CheckDisplacement starts a grace if the restart of a minority may have cost the previous holder its
 // quorum. A displaced holder keeps its remaining keys until it has stopped, whereas a release deletes them.
 // CheckDisplacement returns an error if ctx ends or the client starts draining.
 func (l *Loop) CheckDisplacement(ctx context.Context) error {
-	nodes, spec, since := l.scheduler.nodes, &l.waiter.spec, l.awaitedSince()
+	nodes, spec, since := l.scheduler.nodes, &l.spec, l.awaitedSince()
 	if since == 0 || l.GraceLeft() > 0 {
 		return nil
 	}

@@ -63,11 +63,11 @@ func (l *Loop) awaitGrant() bool {
 	}
 
 	if l.spot.key == nil {
-		i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key)
+		i, ok := l.scheduler.nodes.QueueNode(l.spec.Key)
 		if !ok {
 			return false
 		}
-		l.spot = queueSpot{key: lockkey.New(&l.waiter.spec), node: i}
+		l.spot = queueSpot{key: lockkey.New(&l.spec), node: i}
 		l.spot.key.ExpectHold(lastHold)
 		l.watch.join()
 	}
@@ -84,7 +84,7 @@ func (l *Loop) awaitGrant() bool {
 	}
 
 	if l.spot.inherited {
-		l.key = l.key.PassGrant(&l.waiter.spec)
+		l.key = l.key.PassGrant(&l.spec)
 	}
 	l.spot = queueSpot{}
 	return true
@@ -115,7 +115,7 @@ func (l *Loop) waitOn(ctx context.Context, route *waitlist.Route) bool {
 
 		case reply.Vote != node.VoteQueued || !member.Responsive():
 			// The node has failed or cannot queue, so the next wait must choose another node.
-			member.AvoidQueueing(l.waiter.spec.Key, reply.Err)
+			member.AvoidQueueing(l.spec.Key, reply.Err)
 			spot.discard()
 			return false
 
@@ -210,7 +210,7 @@ func (l *Loop) reviewQueue(ctx context.Context, i int, route *waitlist.Route, po
 	// The check costs requests to other nodes, so it does not follow every poll.
 	if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, poll.Found) {
 		// An abandoned key blocks this queue until it expires, although the lock may be free.
-		l.scheduler.nodes.Members[i].AvoidQueueing(l.waiter.spec.Key, nil)
+		l.scheduler.nodes.Members[i].AvoidQueueing(l.spec.Key, nil)
 		route.Abandoned = string(poll.Found.Value)
 		return true
 	}
@@ -252,7 +252,7 @@ func (l *Loop) recordHolder(poll nodeset.Reply, asked time.Duration) { l.holderR
 // The caller must be in a wait list.
 func (l *Loop) holderRecorder() func(poll nodeset.Reply, asked time.Duration) {
 	entry, holder := l.place.entry, l.planner.holder
-	name, orphans := l.waiter.spec.Name, &l.scheduler.nodes.Orphans
+	name, orphans := l.spec.Name, &l.scheduler.nodes.Orphans
 
 	return func(poll nodeset.Reply, asked time.Duration) {
 		if !poll.Found.Known || orphans.Has(poll.Found.Value) { // nobody holds the lock with an orphan
@@ -322,7 +322,7 @@ func (l *Loop) isStuck(ctx context.Context, i int, value token.Found) bool {
 // only reads, so it does not get in the way of the repair.
 func (l *Loop) isRepairDue() bool {
 	nodes, value := l.scheduler.nodes, l.planner.holder.value
-	i, canQueue := nodes.QueueNode(l.waiter.spec.Key)
+	i, canQueue := nodes.QueueNode(l.spec.Key)
 	if !canQueue {
 		return false
 	}
