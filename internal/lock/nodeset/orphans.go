@@ -1,65 +1,75 @@
 package nodeset
 
 import (
+	"hash/maphash"
 	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lock/token"
 )
 
-// maxLingering limits the removed references that are retained, because expired entries are
-// pruned only by the next call to Remove.
+// maxLingering limits the size of a generation of Orphans.
 const maxLingering = 10_000
 
 // Orphans are the values of this client that nobody holds but that may still be on a node.
 // An attempt that finds one must not mistake it for another client's lock.
 //
-// Values are reference counted. A removed reference lingers for a while, because a reply that
-// contains the value may still be on its way to an attempt.
+// Values are reference counted. A removed reference lingers, because a reply that contains the value
+// may still be on its way to an attempt. It is forgotten when two generations have ended, so not before
+// the time linger has passed or maxLingering other references have been removed.
+//
+// Every release passes through here, so only 64-bit hashes are stored, which the garbage collector
+// does not have to follow.
 type Orphans struct {
 	linger time.Duration
+	seed   maphash.Seed
 
-	mu      sync.Mutex
-	values  map[token.Value]int // guarded by mu
-	removed []removal           // oldest first; guarded by mu
+	mu                sync.Mutex // guards the following fields
+	references        map[uint64]int
+	current, previous map[uint64]struct{} // the generations of removed references
+	since             time.Time           // when the current generation began
 }
 
-type removal struct {
-	value token.Value
-	until time.Time
+func (o *Orphans) init(linger time.Duration) {
+	o.linger, o.seed = linger, maphash.MakeSeed()
+	o.references = map[uint64]int{}
+	o.current, o.previous = map[uint64]struct{}{}, map[uint64]struct{}{}
 }
+
+func (o *Orphans) hash(value token.Value) uint64 { return maphash.String(o.seed, string(value)) }
 
 // Add adds a reference to value.
 func (o *Orphans) Add(value token.Value) {
+	hash := o.hash(value)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.values == nil {
-		o.values = make(map[token.Value]int)
-	}
-	o.values[value]++
+	o.references[hash]++
 }
 
 // Remove removes a reference to value.
 func (o *Orphans) Remove(value token.Value) {
-	now := time.Now()
+	hash := o.hash(value)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.removed = append(o.removed, removal{value, now.Add(o.linger)})
-	for len(o.removed) > maxLingering || len(o.removed) > 0 && o.removed[0].until.Before(now) {
-		oldest := o.removed[0].value
-		o.removed[0] = removal{} // the backing array outlives the entry
-		o.removed = o.removed[1:]
-		if count := o.values[oldest]; count > 1 {
-			o.values[oldest] = count - 1
-		} else {
-			delete(o.values, oldest)
-		}
+	if count := o.references[hash]; count > 1 {
+		o.references[hash] = count - 1
+	} else {
+		delete(o.references, hash)
 	}
+
+	if len(o.current) >= maxLingering || time.Since(o.since) > o.linger {
+		clear(o.previous)
+		o.current, o.previous, o.since = o.previous, o.current, time.Now()
+	}
+	o.current[hash] = struct{}{}
 }
 
 // Has reports whether value is an orphan, or recently was one.
 func (o *Orphans) Has(value token.Value) bool {
+	hash := o.hash(value)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.values[value] > 0
+	_, isCurrent := o.current[hash]
+	_, isPrevious := o.previous[hash]
+	return o.references[hash] > 0 || isCurrent || isPrevious
 }

@@ -3,6 +3,7 @@ package nodeset
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -10,35 +11,54 @@ import (
 	"github.com/quorumlock/redlock/internal/lock/token"
 )
 
-// expired is a linger time that has passed as soon as a value is removed.
-const expired = -time.Hour
+// release adds and removes a reference to value, as a round of deletes does.
+func release(o *Orphans, value token.Value) {
+	o.Add(value)
+	o.Remove(value)
+}
 
-func TestOrphansAreReferenceCountedAndLinger(t *testing.T) {
-	for linger, want := range map[time.Duration]bool{time.Hour: true, expired: false} {
-		o := Orphans{linger: linger}
-		assert.False(t, o.Has("a"))
-		o.Add("a")
-		o.Add("a")
-		o.Remove("a")
-		assert.True(t, o.Has("a"))
-		o.Remove("a")
-		assert.Equal(t, want, o.Has("a"))
+func TestARemovedOrphanLingersAndIsThenForgotten(t *testing.T) {
+	const linger = 10 * time.Second
+	for age := time.Duration(0); age <= linger; age += time.Second { // of the generation that it joins
+		synctest.Test(t, func(t *testing.T) {
+			var o Orphans
+			o.init(linger)
+			releaseOthers := func(d time.Duration) {
+				for range d / time.Second {
+					time.Sleep(time.Second)
+					release(&o, "other")
+				}
+			}
+			release(&o, "other")
+			releaseOthers(age)
+			assert.False(t, o.Has("a"))
+
+			release(&o, "a")
+			releaseOthers(linger)
+			assert.True(t, o.Has("a"), "age %v", age)
+			releaseOthers(2 * linger)
+			assert.False(t, o.Has("a"), "age %v", age)
+		})
 	}
 }
 
-func TestAnOrphanThatIsAddedAgainSurvivesPruning(t *testing.T) {
-	o := Orphans{linger: time.Hour}
-	for _, v := range []token.Value{"again", "once"} {
-		o.Add(v)
-		o.Remove(v)
-	}
+func TestOrphansForgetOnlyTheValuesWithoutReferences(t *testing.T) {
+	var o Orphans
+	o.init(time.Hour)
+	o.Add("twice")
+	release(&o, "twice")
+	release(&o, "again")
 	o.Add("again")
-	for i := range maxLingering { // prunes both removals
-		v := token.Value(fmt.Sprint(i))
-		o.Add(v)
-		o.Remove(v)
+	release(&o, "once")
+
+	for i := range 2 * maxLingering {
+		if i == maxLingering {
+			assert.True(t, o.Has("once"))
+		}
+		release(&o, token.Value(fmt.Sprint(i)))
 	}
+	assert.True(t, o.Has("twice"))
 	assert.True(t, o.Has("again"))
 	assert.False(t, o.Has("once"))
-	assert.Len(t, o.values, maxLingering+1)
+	assert.Len(t, o.references, 2)
 }

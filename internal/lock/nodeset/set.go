@@ -76,7 +76,7 @@ func New(nodes []node.Node, config Config) *Set {
 	s := &Set{Quorum: quorum.Majority(len(nodes))}
 	s.Config, s.origin = config, config.Clock.Now()-1
 	s.Activity.init()
-	s.Orphans.linger = 2 * s.Timeout().Longest().Reply // an attempt gets its answers within one timeout
+	s.Orphans.init(2 * s.Timeout().Longest().Reply) // an attempt gets its answers within one timeout
 	for i, n := range nodes {
 		s.Members = append(s.Members, newMember(&s.shared, i, n))
 	}
