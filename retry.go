@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/internal/lock/retry"
-	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -128,26 +127,4 @@ func (e *QuorumError) nodeErrors() (errs []error) {
 		}
 	}
 	return errs
-}
-
-// withGrace returns the context that limits the wait for a command that is sent even if ctx has ended.
-// With the long timeout of an only node, it ends grace after ctx. Otherwise the node timeout is the
-// limit.
-func withGrace(ctx context.Context, timeout lease.Timeout, grace time.Duration) (context.Context, context.CancelFunc) {
-	switch {
-	case ctx.Done() == nil:
-		return ctx, func() {}
-	case !timeout.IsLong():
-		return context.WithoutCancel(ctx), func() {}
-	}
-
-	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		_ = wait.For(extended, grace)
-		cancel()
-	})
-	return extended, func() {
-		stop()
-		cancel()
-	}
 }
