@@ -45,7 +45,9 @@ func (r *round) startTimers() {
 	t := r.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r.afterLocked(r.limit(), r.onDeadline)
+	if r.state.Pending() != 0 {
+		r.nodes().Alarms.Set(&r.deadline, r.start, r.start+r.limit(), r.onDeadline)
+	}
 	if r.state.Deferred != 0 {
 		r.afterLocked(r.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/lock/alarm"
 	"github.com/quorumlock/redlock/internal/lock/nodeset"
 	"github.com/quorumlock/redlock/internal/lock/roundstate"
 	"github.com/quorumlock/redlock/node"
@@ -29,8 +30,9 @@ type round struct {
 
 	mayBeDenied bool // see nodeset.Observation
 
-	state  roundstate.Round // guarded by tracker.mu once the round has started
-	timers []clock.Timer    // guarded by tracker.mu
+	state    roundstate.Round // guarded by tracker.mu once the round has started
+	deadline alarm.Alarm
+	timers   []clock.Timer // the rare other timers; guarded by tracker.mu
 }
 
 // A request is a round's command to one node.
@@ -153,6 +155,7 @@ func (r *round) send(req *request, a roundstate.Action) {
 
 // finish is called when every request has ended, and any cleanup has been registered.
 func (r *round) finish() {
+	r.nodes().Alarms.Stop(&r.deadline)
 	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see afterLocked
 		timer.Stop()
 	}

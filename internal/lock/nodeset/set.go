@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/lock/alarm"
 	"github.com/quorumlock/redlock/internal/lock/lease"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
@@ -67,6 +68,7 @@ type Set struct {
 	shared
 	Members []*Member
 	Quorum  int
+	Alarms  *alarm.Queue // its times are those of Now
 
 	connector connector
 }
@@ -75,6 +77,7 @@ type Set struct {
 func New(nodes []node.Node, config Config) *Set {
 	s := &Set{Quorum: quorum.Majority(len(nodes))}
 	s.Config, s.origin = config, config.Clock.Now()-1
+	s.Alarms = alarm.NewQueue(s.Clock, s.Now)
 	s.Activity.init()
 	s.Orphans.init(2 * s.Timeout().Longest().Reply) // an attempt gets its answers within one timeout
 	for i, n := range nodes {
