@@ -15,8 +15,8 @@ const maxLingering = 10_000
 // An attempt that finds one must not mistake it for another client's lock.
 //
 // Values are reference counted. A removed reference lingers, because a reply that contains the value
-// may still be on its way to an attempt. It is forgotten when two generations have ended, so not before
-// the time linger has passed or maxLingering other references have been removed.
+// may still be on its way to an attempt. It lingers at least for the time linger, or until maxLingering
+// other references have been removed.
 //
 // Every release passes through here, so only 64-bit hashes are stored, which the garbage collector
 // does not have to follow.
@@ -27,13 +27,11 @@ type Orphans struct {
 	mu                sync.Mutex // guards the following fields
 	references        map[uint64]int
 	current, previous map[uint64]struct{} // the generations of removed references
-	since             time.Time           // when the current generation began
+	since             time.Time           // when the current generation began; zero before the first
 }
 
 func (o *Orphans) init(linger time.Duration) {
-	o.linger, o.seed = linger, maphash.MakeSeed()
-	o.references = map[uint64]int{}
-	o.current, o.previous = map[uint64]struct{}{}, map[uint64]struct{}{}
+	o.linger, o.seed, o.references = linger, maphash.MakeSeed(), map[uint64]int{}
 }
 
 func (o *Orphans) hash(value token.Value) uint64 { return maphash.String(o.seed, string(value)) }
@@ -57,7 +55,10 @@ func (o *Orphans) Remove(value token.Value) {
 		delete(o.references, hash)
 	}
 
-	if len(o.current) >= maxLingering || time.Since(o.since) > o.linger {
+	switch age := time.Since(o.since); {
+	case age > 2*o.linger: // both generations have expired, so free the memory of a burst
+		o.current, o.previous, o.since = map[uint64]struct{}{}, map[uint64]struct{}{}, time.Now()
+	case age > o.linger, len(o.current) >= maxLingering:
 		clear(o.previous)
 		o.current, o.previous, o.since = o.previous, o.current, time.Now()
 	}
