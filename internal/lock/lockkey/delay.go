@@ -93,7 +93,7 @@ func (d *Delay) keepQuorum(ctx context.Context, set Result, start time.Duration,
 	now := nodes.Now()
 
 	// If the last vote came late, a restart may have erased an earlier vote in the meantime.
-	mustConfirm := voted && d.Key.mustConfirm(now-start)
+	mustConfirm := voted && d.Key.mustConfirm(start)
 	// Without another vote, only an extension that is sent at d.end or later ends the delay.
 	waitIsOver := now >= d.end
 	// Extend early, so that the caller gets most of the validity that it asked for.

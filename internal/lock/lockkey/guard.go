@@ -39,16 +39,16 @@ func (r *round) isTooYoung(a *node.Answer) bool {
 	return a.Vote == node.VoteYes && r.minUptime > 0 && a.Uptime < r.minUptime
 }
 
-// mustConfirm reports whether an attempt that collected its votes over the given time must ask
+// mustConfirm reports whether an attempt that has been collecting its votes since start must ask
 // the voters whether they still have the key.
-func (k *Key) mustConfirm(elapsed time.Duration) bool {
-	return k.nodes().RestartWindow > 0 && elapsed > confirmAfter
+func (k *Key) mustConfirm(start time.Duration) bool {
+	return k.nodes().RestartWindow > 0 && k.nodes().Now()-start > confirmAfter
 }
 
 // confirmIfSlow takes the result of an attempt that a quorum accepted, and returns it with the
 // round whose votes count. In a slow attempt, those are the votes that the nodes confirm.
 func (k *Key) confirmIfSlow(ctx context.Context, set Result) (_ Result, votes *round) {
-	if !k.mustConfirm(k.nodes().Now() - set.round.start) {
+	if !k.mustConfirm(set.round.start) {
 		return set, set.round
 	}
 	r := newRound(&k.tracker, roundstate.Vote, k.tracker.checkCommand())
