@@ -45,7 +45,6 @@ func TestAFileThatIsNotFromAReportIsRefusedBeforeTheRun(t *testing.T) {
 		{file: "benchmarks.md", content: "# Benchmarks\n"},
 		{file: "benchmarks.md", content: "# Benchmark report\n\nOur own figures.\n", inReport: true},
 		{file: "benchmarks/client.json", content: `{"command": "wrk"}`},
-		{file: "benchmarks/client.txt", content: "goos: linux\n"},
 		{file: "benchmarks/client-throughput.png", content: "a picture"},
 		{file: "benchmarks/client-architecture.png", content: "a picture", inReport: true},
 	} {
@@ -79,11 +78,11 @@ func TestAFileThatAppearsDuringTheRunIsKept(t *testing.T) {
 
 func TestAReportFromAWindowsCheckoutIsUpdatedBesideOtherFiles(t *testing.T) {
 	folder := folderWithReport(t)
-	for _, file := range []string{"benchmarks.md", "benchmarks/client.json", "benchmarks/client.txt"} {
+	for _, file := range []string{"benchmarks.md", "benchmarks/client.json"} {
 		path := filepath.Join(folder, file)
 		writeFile(t, path, strings.ReplaceAll(readFile(t, path), "\n", "\r\n"))
 	}
-	other := filepath.Join(folder, "benchmarks", "notes.txt")
+	other := filepath.Join(folder, "benchmarks", "client.txt") // named like the run, but not a part of the report
 	writeFile(t, other, "notes")
 
 	status, _, progress := run(t, measures(3), "-out", folder, "-update")

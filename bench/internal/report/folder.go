@@ -37,9 +37,6 @@ func checkRun(dir, name string, page []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err := readOwn(filepath.Join(dir, name+".txt"), isBenchstat); err != nil {
-		return err
-	}
 
 	files, err := chartFiles(dir, name)
 	if err != nil {
@@ -83,8 +80,6 @@ func readOwn(path string, isOurs func(content []byte) bool) ([]byte, error) {
 }
 
 func isPage(content []byte) bool { return bytes.HasPrefix(content, []byte(pageStart)) }
-
-func isBenchstat(content []byte) bool { return bytes.HasPrefix(content, []byte(benchstatStart)) }
 
 func isRun(content []byte) bool {
 	var r Run

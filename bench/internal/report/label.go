@@ -13,7 +13,7 @@ const (
 )
 
 // labels maps keys to display names. The keys (quantities, parameters and their values)
-// appear in the JSON and benchstat files and must not change. An entry of the form
+// appear in the JSON files and must not change. An entry of the form
 // "section:key" applies to that section only.
 var labels = map[string]string{
 	"N":                   "nodes",

@@ -83,6 +83,6 @@ func (r *Run) facts(b *bytes.Buffer, name string) {
 	fact("load average before the run", m.Load)
 	fact("predictions", fmt.Sprintf("%d checked, %d wrong", r.Checked(), len(r.Failures())))
 	fact("targets", fmt.Sprintf("%d checked, %d missed", r.Targets(), len(r.Missed())))
-	fact("data", fmt.Sprintf("[JSON](%[1]s/%[2]s.json), [benchstat](%[1]s/%[2]s.txt)", folderName, name))
+	fact("data", fmt.Sprintf("[JSON](%s/%s.json)", folderName, name))
 	b.WriteString(t.markdown() + "\n")
 }

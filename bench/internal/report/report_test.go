@@ -76,10 +76,10 @@ func faults() []report.Sample {
 	return samples
 }
 
-func TestRunIsWrittenAsMarkdownJSONAndBenchstatInput(t *testing.T) {
+func TestRunIsWrittenAsMarkdownAndJSON(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, report.Write(folder, "client", aRun()))
-	for _, name := range []string{"benchmarks.md", "benchmarks/client.json", "benchmarks/client.txt"} {
+	for _, name := range []string{"benchmarks.md", "benchmarks/client.json"} {
 		got, err := os.ReadFile(filepath.Join(folder, name))
 		require.NoError(t, err)
 		golden(t, filepath.Base(name), got)
@@ -159,7 +159,7 @@ func TestRenderRebuildsTheReportWithoutChangingTheData(t *testing.T) {
 	require.NoError(t, report.Write(folder, "client", aRun()))
 	files := func() map[string]string {
 		all := map[string]string{}
-		for _, name := range []string{"benchmarks.md", "benchmarks/client.json", "benchmarks/client.txt", "benchmarks/client-throughput.png"} {
+		for _, name := range []string{"benchmarks.md", "benchmarks/client.json", "benchmarks/client-throughput.png"} {
 			text, err := os.ReadFile(filepath.Join(folder, name))
 			require.NoError(t, err)
 			all[name] = string(text)

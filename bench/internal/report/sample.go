@@ -1,5 +1,5 @@
 // Package report stores benchmark results and renders them as terminal tables, a Markdown
-// report, PNG charts, JSON and benchstat input.
+// report, PNG charts and JSON.
 package report
 
 import (
