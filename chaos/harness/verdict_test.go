@@ -159,6 +159,7 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
 		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",
 
+		"rolling-flush":         "no violation, for this schedule only: the scenario breaks assumption A2 (memory)",
 		"rolling-restart-empty": "no violation, for this schedule only: the scenario breaks assumption A2 (memory)",
 	}
 	for _, name := range scenarios.Names() {
@@ -175,15 +176,18 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 	}
 }
 
-func TestOnlyALockThatRepairsItsKeysSurvivesEmptyRollingRestarts(t *testing.T) {
-	for seed := uint64(1); seed <= 2; seed++ {
-		s := shipped(t, "rolling-restart-empty")
+func TestOnlyALockThatRepairsItsKeysSurvivesARollingLossOfData(t *testing.T) {
+	for _, name := range []string{"rolling-flush", "rolling-restart-empty"} {
+		t.Run(name, func(t *testing.T) {
+			s := shipped(t, name)
+			for seed := uint64(1); seed <= 2; seed++ {
+				ours := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: seed})
+				assert.Equal(t, harness.Pass, ours.Verdict, ours.Reason)
 
-		ours := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: seed})
-		assert.Equal(t, harness.Pass, ours.Verdict, ours.Reason)
-
-		textbook := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Seed: seed})
-		assert.Equal(t, "two clients held the lock; the scenario breaks assumption A2 (memory)", textbook.Reason)
+				textbook := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Seed: seed})
+				assert.Equal(t, "two clients held the lock; the scenario breaks assumption A2 (memory)", textbook.Reason)
+			}
+		})
 	}
 }
 
