@@ -37,7 +37,7 @@ func (q *Queue) Set(a *Alarm, now, at time.Duration, f func()) {
 	q.pending.Push(&a.entry)
 
 	// A timer stops during a suspend, so it is only known to fire within its whole delay.
-	if q.pending.Len() == 1 || at-now < q.delay {
+	if isFirst := q.pending.Peek() == &a.entry; isFirst || at-now < q.delay {
 		q.setTimerLocked(q.now()) // if now is out of date, the other alarms must not be late too
 	}
 }

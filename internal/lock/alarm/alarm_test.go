@@ -27,8 +27,8 @@ type fixture struct {
 	slept atomic.Int64 // counts in now, but not for the timers
 }
 
-func newFixture() *fixture {
-	f := &fixture{clock: clock.System()}
+func newFixture(c clock.Clock) *fixture {
+	f := &fixture{clock: c}
 	f.Queue = alarm.NewQueue(f.clock, f.now)
 	return f
 }
@@ -48,7 +48,7 @@ func sleep(d time.Duration) {
 func TestEachAlarmRingsOnTimeUnlessItIsStoppedOrSetAgain(t *testing.T) {
 	for seed := range uint64(50) {
 		synctest.Test(t, func(t *testing.T) {
-			f, random := newFixture(), rand.New(rand.NewPCG(seed, 0))
+			f, random := newFixture(clock.System()), rand.New(rand.NewPCG(seed, 0))
 			var bells [5]bell
 			var want [len(bells)]time.Duration // 0 if the bell must not ring
 
@@ -75,7 +75,7 @@ func TestEachAlarmRingsOnTimeUnlessItIsStoppedOrSetAgain(t *testing.T) {
 
 func TestAnAlarmThatIsSetAfterASuspendIsOnTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture()
+		f := newFixture(clock.System())
 		var before, after bell
 		f.set(&before, 0, time.Minute)
 		f.slept.Store(int64(59 * time.Second))
@@ -86,9 +86,24 @@ func TestAnAlarmThatIsSetAfterASuspendIsOnTime(t *testing.T) {
 	})
 }
 
+func TestAnAlarmThatIsSetAfterABackwardStepIsOnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		skewed := clock.NewSkewed(nil)
+		f := newFixture(skewed)
+		var before, after bell
+		f.set(&before, f.now(), f.now()+time.Second)
+		skewed.Step(-time.Minute)
+
+		at := f.now() + 2*time.Second
+		f.set(&after, f.now(), at)
+		sleep(2 * time.Second)
+		assert.Equal(t, at, time.Duration(after.rungAt.Load()))
+	})
+}
+
 func TestACallerThatWasPausedDoesNotDelayOtherAlarms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture()
+		f := newFixture(clock.System())
 		var other, paused bell
 		f.set(&other, 0, 10*time.Second)
 		sleep(5 * time.Second)
@@ -103,7 +118,7 @@ func TestACallerThatWasPausedDoesNotDelayOtherAlarms(t *testing.T) {
 
 func TestAFunctionThatBlocksDoesNotDelayOtherAlarms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture()
+		f := newFixture(clock.System())
 		var blocking alarm.Alarm
 		var other bell
 		f.Set(&blocking, 0, time.Second, func() { <-t.Context().Done() })
