@@ -1,6 +1,7 @@
 package redlock_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func exampleClient(nodes []*redlocktest.Node, opts *redlock.Options) *redlock.Cl
 		opts = new(redlock.Options)
 	}
 	opts.NodeTimeout = 5 * time.Second // the output must not depend on CPU load
-	opts.RetryFor = 15 * time.Second
+	opts.RetryFor = cmp.Or(opts.RetryFor, 15*time.Second)
 	client, err := redlock.NewFrom(conns, opts)
 	if err != nil {
 		log.Fatal(err)
@@ -281,7 +282,7 @@ func ExampleLock_KeepAlive() {
 // A failed extension leaves the lock as it was.
 func ExampleLock_Extend() {
 	nodes := redlocktest.Nodes(3)
-	client := exampleClient(nodes, nil)
+	client := exampleClient(nodes, &redlock.Options{RetryFor: time.Second})
 	defer client.Close()
 	ctx := context.Background()
 

@@ -344,7 +344,7 @@ func TestAWrongPasswordCausesFewLogins(t *testing.T) {
 }
 
 func TestAReadOnlyNodeCostsTheOtherNodesFewCommands(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	const locks = 50
 	for name, test := range map[string]struct {
 		forgets bool

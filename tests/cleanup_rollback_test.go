@@ -168,7 +168,7 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 
 // Every reply takes longer than the default NodeTimeout, so the distant client never gets the lock.
 func TestAClientThatIsTooFarAwayDoesNotBlockOthers(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	try := func(ctx context.Context, client *redlock.Client, _ ...redlock.CallOption) error {
 		time.Sleep(500 * time.Millisecond)
 		return client.TryDo(context.WithoutCancel(ctx), lockName, time.Minute, mustNotRun)

@@ -111,7 +111,7 @@ func TestEveryCallerAtABusyLockIsToldItsHolder(t *testing.T) {
 }
 
 func TestEveryCallerInAKnownOutageIsToldSo(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	t.Parallel()
 	for name, fault := range map[string]func(*embedded.Node){"hung": (*embedded.Node).Hang, "down": (*embedded.Node).Down} {
 		t.Run(name, func(t *testing.T) {

@@ -400,7 +400,7 @@ func TestACallerThatQueuesDuringAnOutageHasNoGrace(t *testing.T) {
 }
 
 func TestAProxyThatClosesHealthyConnectionsDelaysNoHandoff(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	for _, count := range []int{1, 3} {
 		withNetwork(t, count, 2*ms, func(t *testing.T, n *network) {
 			ctx, cancel := context.WithTimeout(t.Context(), 21*time.Second)

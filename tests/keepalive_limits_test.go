@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/testkit/race"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -127,7 +127,8 @@ func TestACapDoesNotShortenTheStopMargin(t *testing.T) {
 func TestKeepAliveWithoutACapWorksAtAnyInterval(t *testing.T) {
 	t.Parallel()
 	const ttl = 30 * time.Second
-	for _, every := range []time.Duration{0, race.Stride * time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
+	shortest := time.Second / time.Duration(sampling.Load(1000)) // 1 ms at full load
+	for _, every := range []time.Duration{0, shortest, 100 * time.Millisecond, time.Second, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {
 			withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)

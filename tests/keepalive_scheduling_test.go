@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/testkit/race"
 	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -19,7 +18,8 @@ import (
 // Locks that were acquired together are due for renewal together. If all their extensions were sent
 // at once, they would queue for longer than NodeTimeout.
 func TestConcurrentRenewalsAreLimited(t *testing.T) {
-	const locks, limit = 3000 / race.Stride, 512
+	const limit = 512
+	locks := sampling.Load(3000)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)
@@ -134,8 +134,8 @@ func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 // The last lock has a short TTL, and would expire if it had to wait for the renewals of all other
 // locks.
 func TestTheLockThatExpiresFirstIsRenewedFirst(t *testing.T) {
-	sampling.SkipIfShort(t)
-	const locks = 20_000 / race.Stride
+	sampling.SkipIfReduced(t)
+	locks := sampling.Load(20_000)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/testkit/race"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -22,7 +22,7 @@ import (
 // Without Options.Fencing, the nodes store nothing for a name after its lock has ended.
 
 func TestNamesLeaveNoKeys(t *testing.T) {
-	const names = 10_000 / race.Stride
+	names := sampling.Load(10_000)
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		touched := map[string]bool{}
 		for i := range names {
@@ -46,7 +46,7 @@ func TestNamesLeaveNoKeys(t *testing.T) {
 }
 
 func TestWithFencingAllNamesShareOneKey(t *testing.T) {
-	const names = 10_000 / race.Stride
+	names := sampling.Load(10_000)
 	withFixture(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 		for i := range names {
 			lock, err := c.client.TryAcquire(t.Context(), fmt.Sprintf("settle:%06d", i), 10*time.Second)
@@ -63,13 +63,13 @@ func TestWithFencingAllNamesShareOneKey(t *testing.T) {
 				}
 			}
 			require.LessOrEqual(t, len(counters), 4096)
-			require.Greater(t, len(counters), 3000/race.Stride, "names are spread over them")
+			require.Greater(t, len(counters), sampling.Load(3000), "names are spread over them")
 		})
 	})
 }
 
 func TestNamesLeaveNothingInTheClient(t *testing.T) {
-	const names = 10_000 / race.Stride
+	names := sampling.Load(10_000)
 	synctest.Test(t, func(t *testing.T) {
 		client := yesClient(t, 3, nil)
 		pair := func(name string) {
@@ -106,7 +106,7 @@ func (n *tokenRecorder) Send(r *node.Request) {
 // Each attempt reaches only two of three nodes. One of these two sometimes returns an error, and
 // sometimes one or both lose their data.
 func TestTokensAreUniqueAndUnordered(t *testing.T) {
-	const attempts = 20_000 / race.Stride
+	attempts := sampling.Load(20_000)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		first := &tokenRecorder{Node: nodes[0]}
@@ -152,7 +152,7 @@ func TestTokensAreUniqueAndUnordered(t *testing.T) {
 		}
 		// Half of all random tokens exceed their predecessor. The tolerance is many standard
 		// deviations.
-		assert.InDelta(t, attempts/2, ascending, attempts/20)
+		assert.InDelta(t, attempts/2, ascending, float64(attempts)/20)
 	})
 }
 

@@ -17,7 +17,7 @@ import (
 // These tests cover the calls that follow a caller that has given up during a delay by the loss guard.
 
 func TestAClientWithABrokenLinkDoesNotStarveAHealthyClient(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	for unreachable := range 3 {
 		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 			opts := &redlock.Options{LossGuard: 10 * time.Second}

@@ -66,7 +66,7 @@ func useLock(t *testing.T, n *network, ttl time.Duration, before func(step strin
 }
 
 func TestALockOnOneNodeOutlastsABriefFaultAtAnyStep(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	t.Parallel()
 	const idleTime = 6 * time.Second
 	for _, ttl := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 30 * time.Second} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -40,8 +41,13 @@ func runsAsRival(t *testing.T, client *redlock.Client) bool {
 
 func TestAHolderLearnsOfARivalAtEverySpacingOfFlushes(t *testing.T) {
 	const roundTrip = 2 * ms
+	density := time.Duration(8)
+	if sampling.Quick() {
+		density = 2
+	}
+
 	var spacings []time.Duration
-	for spacing := time.Duration(0); spacing <= time.Second; spacing += roundTrip/8 + spacing/8 {
+	for spacing := time.Duration(0); spacing <= time.Second; spacing += roundTrip/density + spacing/density {
 		spacings = append(spacings, spacing)
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
 	"github.com/quorumlock/redlock/internal/testkit/race"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 const (
@@ -62,6 +63,8 @@ func (c contest) run(t *testing.T) (result contestResult) {
 	if race.Enabled {
 		t.Skip("only measures simulated time; TestAQuorumStoresEveryEarlyLockForItsValidity covers races")
 	}
+	sampling.SkipIfReduced(t)
+
 	withOldServers(t, c.nodes, func(t *testing.T, servers []*embedded.Node) {
 		n := newNetwork(t, servers, c.roundTrip, c.jitter)
 		n.setFault(func(p packet) fate {

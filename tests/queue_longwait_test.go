@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
 	"github.com/quorumlock/redlock/internal/testkit/race"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -57,7 +58,12 @@ func (w longWait) releaseSilently(t *testing.T) time.Time {
 
 // waitTimes returns durations from 100 ms to 90 s that end at different points between two polls.
 func waitTimes() (times []time.Duration) {
-	for d := 100 * time.Millisecond; d < 90*time.Second; d += race.Stride * d / 2 {
+	stride := time.Duration(race.Stride)
+	if sampling.Quick() {
+		stride = 5
+	}
+
+	for d := 100 * time.Millisecond; d < 90*time.Second; d += stride * d / 2 {
 		times = append(times, d)
 	}
 	return times

@@ -104,7 +104,7 @@ func TestOneCancelledRequestDoesNotStarveLaterRequests(t *testing.T) {
 }
 
 func TestOverloadDoesNotWasteTheTurnsOfAService(t *testing.T) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 	for _, kind := range limitKinds {
 		t.Run(string(kind), func(t *testing.T) {
 			// servedAt counts from when the oldest requests are expiring, until new requests stop.

@@ -10,13 +10,19 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
 // The conformance rules cover every operation, and therefore every Lua script.
 func TestNodeConforms(t *testing.T) {
-	for _, protocol := range []int{2, 3} {
+	protocols := []int{2, 3}
+	if sampling.Quick() {
+		protocols = []int{2} // TestNodeWithHooksConforms uses the default, RESP3
+	}
+
+	for _, protocol := range protocols {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
 			redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 				t.Cleanup(func() { assert.False(t, t.Skipped(), "a Redis node supports every rule") })

@@ -1,11 +1,13 @@
-// Package sampling keeps "go test ./..." quick: a long search, such as a test over many seeds, runs
-// only a fixed sample of its cases by default. Either of these commands runs all cases:
+// Package sampling keeps "go test ./..." quick. By default, a long search, such as a test over many
+// seeds, runs only a fixed sample of its cases, and any other heavy test reduces its load or skips.
+// Either of these commands runs all cases and full loads:
 //
 //	REDLOCK_FULL_SEARCH=1 go test ./...
 //	go test ./tests/model -run TestModel
 //
 // The flag -run turns sampling off so that it can select any subtest, and so that the test that a
 // mutant names has all its cases. Under the race detector, a search always runs its sample.
+// .ci/run samples the searches too, but runs the full loads.
 //
 // Call the functions from a test. During package initialization, the flags are not yet parsed, and
 // the test cache does not notice the variable.
@@ -19,6 +21,8 @@ import (
 	"github.com/quorumlock/redlock/internal/testkit/race"
 )
 
+const stride = 5
+
 // Enabled reports whether a search should run only its sample.
 func Enabled() bool {
 	wantsAll := os.Getenv("REDLOCK_FULL_SEARCH") != ""
@@ -30,24 +34,42 @@ func Enabled() bool {
 // full search.
 func Stride() int {
 	if Enabled() {
-		return 5
+		return stride
 	}
 	return 1
 }
 
-// Size returns full, or short if the tests run with -short, as the race tests of .ci/run do. Use it
-// for a load that is cheap without the race detector but slow with it.
-func Size(full, short int) int {
-	if testing.Short() {
-		return short
+// Quick reports whether this is a plain "go test", in which heavy tests reduce their load or skip.
+// It is false in .ci/run and .ci/soak, under the race detector, and whenever searches run in full.
+func Quick() bool {
+	isCI := os.Getenv("REDLOCK_CI_RUN") != ""
+	return Enabled() && !race.Enabled && !isCI
+}
+
+// Load returns full, or a fifth of it in a [Quick] run and under the race detector.
+func Load(full int) int {
+	if Quick() || race.Enabled {
+		return full / stride
 	}
 	return full
 }
 
-// SkipIfShort skips a long simulation whose load cannot be reduced, if the tests run with -short.
-func SkipIfShort(tb testing.TB) {
+// Size returns full, or reduced in a [Quick] run and with -short, which the race tests of .ci/run
+// use.
+func Size(full, reduced int) int {
+	if isReduced() {
+		return reduced
+	}
+	return full
+}
+
+// SkipIfReduced skips a long simulation whose load cannot be reduced, in a [Quick] run and with
+// -short.
+func SkipIfReduced(tb testing.TB) {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("a long simulation; run it without -short")
+	if isReduced() {
+		tb.Skip("a long simulation; select it with -run, and without -short")
 	}
 }
+
+func isReduced() bool { return Quick() || testing.Short() }

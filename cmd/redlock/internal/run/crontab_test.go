@@ -62,7 +62,7 @@ const cronHosts = 2
 
 // simulateCrontab runs test in fake time. No entry runs before runCron is called.
 func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *installation)) {
-	sampling.SkipIfShort(t)
+	sampling.SkipIfReduced(t)
 
 	// t.TempDir contains the test's name, which can exceed the length limit of a socket's path.
 	directory, err := os.MkdirTemp("", "redlock")

@@ -1,6 +1,8 @@
 package run
 
 import (
+	"os"
+	"runtime/debug"
 	"testing"
 
 	"github.com/quorumlock/redlock/internal/testkit/testenv"
@@ -8,5 +10,8 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.Clear()
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // the embedded nodes allocate a Lua interpreter for every script call
+	}
 	m.Run()
 }

@@ -229,12 +229,17 @@ func TestACommandThatWaitsForAnotherPeriodLogsAnOutage(t *testing.T) {
 }
 
 func TestAWaitingCommandDoesNotLogTheStallsThatItsRetriesCover(t *testing.T) {
+	stalls := 12
+	if sampling.Quick() {
+		stalls = 3
+	}
+
 	for flags, stall := range map[string]time.Duration{"": 250 * time.Millisecond, "-retry-for 20s": 10 * time.Second} {
 		for _, line := range waitingCommands {
 			withHost(t, func(h *host) {
 				h.holdLock(time.Hour)
 				h.start(line + " " + flags)
-				for range 12 {
+				for range stalls {
 					each(h.nodes, (*embedded.Node).Hang)
 					time.Sleep(stall)
 					each(h.nodes, (*embedded.Node).Resume)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 func readFile(t *testing.T, name string) string {
@@ -132,10 +134,24 @@ func TestGoAndStatusGiveTheSameVerdictOnEveryHistory(t *testing.T) {
 	paused.Since = d.Began.AddDate(0, 0, 3)
 	require.False(t, d.Try(fleettest.Call{Job: "paused", Calendar: paused}))
 	names = append(names, "paused")
+	slices.Sort(names)
 
-	for within, flag := range map[time.Duration]string{0: "", time.Hour: "-within 1h", 20 * time.Hour: "-within 20h", 40 * time.Hour: "-within 40h"} {
-		report := d.Status(1, d.Schedule()+" "+flag, names...)
-		for _, name := range names {
+	limits := []time.Duration{0, time.Hour, 20 * time.Hour, 40 * time.Hour}
+	for i, within := range limits {
+		// A quick run checks each history with only one of the limits.
+		var checked []string
+		for j, name := range names {
+			if !sampling.Quick() || j%len(limits) == i {
+				checked = append(checked, name)
+			}
+		}
+
+		flag := ""
+		if within > 0 {
+			flag = "-within " + within.String()
+		}
+		report := d.Status(1, d.Schedule()+" "+flag, checked...)
+		for _, name := range checked {
 			health := d.Health(fleettest.Call{Job: name}, within)
 			assert.Equal(t, report.Jobs[name].Health == "ok", health.OK, "%s %s", name, flag)
 			assert.Equal(t, report.Jobs[name].Problem, health.Problem, "%s %s", name, flag)
