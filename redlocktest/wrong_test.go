@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -458,7 +459,11 @@ func TestConformFindsMistakes(t *testing.T) {
 	slots := make(chan struct{}, 6)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, w := range wrongNodes {
+	for i, w := range wrongNodes {
+		if sampling.Quick() && i%5 != 0 {
+			continue
+		}
+
 		rule := strings.ReplaceAll(w.rule, " ", "_")
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.timeout=2m", "-test.run=^TestWrongNode$/^"+rule+"$")
 		child.Env = append(os.Environ(), wrongNodeEnv+"="+w.mistake)

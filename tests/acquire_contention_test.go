@@ -210,6 +210,7 @@ func (w *wire) tripLocked() time.Duration {
 // Many independent clients acquire and release one lock in a loop. They must keep a minimum
 // throughput without any option that is tuned for their number.
 func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
+	sampling.SkipIfQuick(t)
 	const (
 		contenders = 128
 		length     = 5 * time.Second

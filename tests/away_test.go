@@ -384,6 +384,7 @@ func TestAReadOnlyNodeCostsTheOtherNodesFewCommands(t *testing.T) {
 }
 
 func TestConnectionsThatKeepEndingCauseFewDials(t *testing.T) {
+	sampling.SkipIfQuick(t)
 	count := sampling.Size(20, 4)
 	for _, spacing := range []time.Duration{0, jobTTL / 3 / time.Duration(count)} {
 		withNetwork(t, 3, ms, func(t *testing.T, n *network) {

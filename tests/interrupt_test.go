@@ -102,6 +102,9 @@ func TestEveryCallCanBeInterruptedAtEveryStep(t *testing.T) {
 	t.Parallel()
 	for callName, call := range stepCalls {
 		for obstacleName, obstacle := range stepObstacles {
+			if sampling.Quick() && obstacleName != "free" {
+				continue
+			}
 			for name, how := range interruptions {
 				if (obstacle.holder || obstacle.delays) && !call.acquires || how.pauses && obstacleName != "free" {
 					continue

@@ -271,8 +271,13 @@ func TestARepeatedAcquisitionDoesNotTakeItsDelayedKeyForAHolder(t *testing.T) {
 
 func TestTheFirstCallAfterALongErrorOfTheOnlyNodeSucceeds(t *testing.T) {
 	t.Parallel()
+	step := 170 * time.Millisecond
+	if sampling.Quick() {
+		step *= 5
+	}
+
 	for _, reply := range []string{"LOADING data", "READONLY replica"} {
-		for length := oneNodeRetryFor + 100*time.Millisecond; length < 7*time.Second; length += 170 * time.Millisecond {
+		for length := oneNodeRetryFor + 100*time.Millisecond; length < 7*time.Second; length += step {
 			withNetwork(t, 1, time.Millisecond, func(t *testing.T, n *network) {
 				client := n.client(t, nil)
 				lock := mustAcquire(t, client, time.Minute)

@@ -83,7 +83,7 @@ func TestAMinuteOfWaitingSendsAtMost45Commands(t *testing.T) {
 
 func TestWaitersOnManyNamesCostNoMoreEach(t *testing.T) {
 	t.Parallel()
-	const waiters = 100 / race.Stride
+	waiters := sampling.Load(100)
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
 		var acquired []<-chan time.Time
 		for i := range waiters {

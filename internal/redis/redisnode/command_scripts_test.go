@@ -19,7 +19,7 @@ import (
 func TestNodeConforms(t *testing.T) {
 	protocols := []int{2, 3}
 	if sampling.Quick() {
-		protocols = []int{2} // TestNodeWithHooksConforms uses the default, RESP3
+		protocols = []int{3}
 	}
 
 	for _, protocol := range protocols {

@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/redis/redisnode"
 	"github.com/quorumlock/redlock/internal/testkit/embedded"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -90,6 +91,7 @@ func newHookedLockClient(t *testing.T, hook hookFunc) *redlock.Client {
 }
 
 func TestNodeWithHooksConforms(t *testing.T) {
+	sampling.SkipIfQuick(t)
 	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node { return newHookedFixture(t, new(recorder).hook) })
 }
 

@@ -72,4 +72,13 @@ func SkipIfReduced(tb testing.TB) {
 	}
 }
 
+// SkipIfQuick skips a heavy test in a [Quick] run. Unlike [SkipIfReduced], it lets the race tests of
+// .ci/run include the test.
+func SkipIfQuick(tb testing.TB) {
+	tb.Helper()
+	if Quick() {
+		tb.Skip("a heavy test; select it with -run")
+	}
+}
+
 func isReduced() bool { return Quick() || testing.Short() }

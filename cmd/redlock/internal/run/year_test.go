@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -64,6 +65,7 @@ func randomDay(random *rand.Rand, start, end time.Time) []tick {
 }
 
 func TestADailyJobOnThreeHostsSucceedsOncePerDayForAYear(t *testing.T) {
+	sampling.SkipIfQuick(t)
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
 	const flags = "-period day -tz Europe/Berlin -offset 02:30 -ttl 30s -wait 12h"
