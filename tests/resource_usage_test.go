@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"runtime"
@@ -77,6 +78,23 @@ func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
 	})
 	t.Logf("%v allocations", each)
 	require.LessOrEqual(t, each, 40.0)
+}
+
+// An acquisition's state stays on the stack only as long as the compiler can prove that nothing retains it.
+func TestPairOnOneNodeAllocatesFewBytes(t *testing.T) {
+	client := yesClient(t, 1, &redlock.Options{Owner: "worker-1:4711"})
+	var before, after runtime.MemStats
+	least := uint64(math.MaxUint64) // the minimum excludes other goroutines' allocations
+	for range 100 {
+		runtime.ReadMemStats(&before)
+		lock, acquireErr := client.TryAcquire(t.Context(), "pair", time.Hour)
+		releaseErr := lock.Release(t.Context())
+		runtime.ReadMemStats(&after)
+		require.NoError(t, errors.Join(acquireErr, releaseErr))
+		least = min(least, after.TotalAlloc-before.TotalAlloc)
+	}
+	t.Logf("%d bytes", least)
+	assert.LessOrEqual(t, least, uint64(2500))
 }
 
 // BenchmarkPairWithoutNodes measures the library's own cost of an acquisition and a release, using
