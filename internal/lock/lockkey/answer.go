@@ -11,6 +11,12 @@ import (
 	"github.com/quorumlock/redlock/quorum"
 )
 
+// A ballot is a node's answer, as it counts, and its latency.
+type ballot struct {
+	node.Answer
+	elapsed time.Duration
+}
+
 // Answered implements node.Receiver.
 func (r *round) Answered(answered *node.Request, a node.Answer) {
 	req := &r.requests[answered.Index]
@@ -35,7 +41,7 @@ func (r *round) count(req *request, a node.Answer, b ballot) {
 	actions, receipt := r.state.Answer(make([]roundstate.Action, 0, 2), event)
 	r.trackExpiryLocked(&req.Request, a)
 	if receipt.Counted {
-		req.ballot.put(b)
+		req.ballot = b
 	}
 	t.signalIdleLocked()
 	t.mu.Unlock()

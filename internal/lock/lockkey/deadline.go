@@ -97,7 +97,7 @@ func (r *round) failOverloaded() {
 	}
 	r.tracker.step(func(out []roundstate.Action) []roundstate.Action {
 		for i := range r.state.Awaited().Indexes {
-			r.requests[i].ballot.put(ballot{node.Answer{Vote: node.VoteUnknown, Err: err}, time.Since(r.began)})
+			r.requests[i].ballot = ballot{node.Answer{Vote: node.VoteUnknown, Err: err}, time.Since(r.began)}
 		}
 		return r.state.Cancel(out)
 	})

@@ -98,7 +98,7 @@ func agreed(issued []int64, need int) int64 {
 func (r *round) fences() []int64 {
 	fences := make([]int64, len(r.requests))
 	for i := range r.state.Yes().Indexes {
-		fences[i] = r.requests[i].ballot.get().Fence
+		fences[i] = r.requests[i].ballot.Fence
 	}
 	return fences
 }

@@ -83,9 +83,7 @@ func awaitVerdict(ctx, stop context.Context, r *round) Finding {
 // them. Otherwise the error for a lost lock could list a quorum that has the key.
 func (r *round) discountUnprovenLocked() {
 	for i := range (r.tracker.state.Unproven() & r.state.Yes()).Indexes {
-		b := r.requests[i].ballot.get()
-		b.Vote = node.VoteAbsent
-		r.requests[i].ballot.put(b)
+		r.requests[i].ballot.Vote = node.VoteAbsent
 	}
 }
 
@@ -95,7 +93,7 @@ func (r *round) replies() nodeset.Partial {
 	defer r.tracker.mu.Unlock()
 	replies, overdue := make([]nodeset.Reply, len(r.requests)), r.overdueLocked()&r.state.Nodes
 	for i := range r.requests {
-		b := r.requests[i].ballot.get()
+		b := r.requests[i].ballot
 		if b.Vote == 0 && overdue.Has(i) {
 			b = ballot{timedOut, r.timeout}
 		}
@@ -109,7 +107,7 @@ func (r *round) replies() nodeset.Partial {
 func (r *round) overdueLocked() nodeset.Mask {
 	failed, anyTimeout := 0, false
 	for i := range r.requests {
-		if b := r.requests[i].ballot.get(); b.Vote.Failed() {
+		if b := &r.requests[i].ballot; b.Vote.Failed() {
 			failed++
 			anyTimeout = anyTimeout || errors.Is(b.Err, node.ErrTimeout) && b.elapsed >= r.timeout
 		}

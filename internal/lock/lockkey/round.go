@@ -38,7 +38,7 @@ type round struct {
 // A request is a round's command to one node.
 type request struct {
 	node.Request
-	ballot ballotBox     // empty unless an answer was counted; guarded by tracker.mu
+	ballot ballot        // zero unless an answer was counted; guarded by tracker.mu
 	events atomic.Uint32 // flags for a delete that a handoff replaces; see deleteDue
 }
 

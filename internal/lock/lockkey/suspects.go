@@ -39,7 +39,7 @@ func (r *round) avoidSuspects(fallback bool) {
 func (r *round) ignore(suspects nodeset.Mask) {
 	r.state.Ignored = suspects & r.state.Nodes
 	for i := range r.state.Ignored.Indexes {
-		r.requests[i].ballot.put(ballot{Answer: node.Answer{Vote: node.VoteNotSent, Err: r.nodes().Errors.Suspect}})
+		r.requests[i].ballot.Answer = node.Answer{Vote: node.VoteNotSent, Err: r.nodes().Errors.Suspect}
 	}
 }
 
