@@ -19,7 +19,7 @@ func withGrace(ctx context.Context, timeout lease.Timeout, grace time.Duration) 
 	case !timeout.IsLong():
 		return context.WithoutCancel(ctx), func() {}
 	}
-	c := &graceContext{parent: ctx, grace: grace}
+	c := &graceContext{Context: context.WithoutCancel(ctx), parent: ctx, grace: grace}
 	return c, c.stop
 }
 
@@ -27,18 +27,18 @@ func withGrace(ctx context.Context, timeout lease.Timeout, grace time.Duration) 
 // before it ends. The watch therefore starts only when the context is first used, which must be no later
 // than the parent's end.
 type graceContext struct {
+	context.Context // has the parent's values, and no deadline
+
 	parent context.Context
 	grace  time.Duration
 
 	once     sync.Once
 	extended context.Context
-	cancel   func() // nil unless the watch has started
+	cancel   func() // ends the watch
 }
 
-func (c *graceContext) Deadline() (time.Time, bool) { return time.Time{}, false }
-func (c *graceContext) Value(key any) any           { return context.WithoutCancel(c.parent).Value(key) }
-func (c *graceContext) Done() <-chan struct{}       { return c.use().Done() }
-func (c *graceContext) Err() error                  { return c.use().Err() }
+func (c *graceContext) Done() <-chan struct{} { return c.use().Done() }
+func (c *graceContext) Err() error            { return c.use().Err() }
 
 func (c *graceContext) use() context.Context {
 	c.once.Do(c.watch)
@@ -46,7 +46,7 @@ func (c *graceContext) use() context.Context {
 }
 
 func (c *graceContext) watch() {
-	extended, cancel := context.WithCancel(context.WithoutCancel(c.parent))
+	extended, cancel := context.WithCancel(c.Context)
 	stop := context.AfterFunc(c.parent, func() {
 		_ = wait.For(extended, c.grace)
 		cancel()
@@ -59,8 +59,6 @@ func (c *graceContext) watch() {
 
 // stop ends the watch, or keeps it from starting.
 func (c *graceContext) stop() {
-	c.once.Do(func() { c.extended = c.parent })
-	if c.cancel != nil {
-		c.cancel()
-	}
+	c.once.Do(func() { c.extended, c.cancel = c.parent, func() {} })
+	c.cancel()
 }

@@ -79,7 +79,7 @@ type systemTimer struct{ *time.Timer }
 
 func (t systemTimer) Reset(d time.Duration) bool { return t.Timer.Reset(atOnce(d)) }
 
-// atOnce returns d, but at least 1ns. In a testing/synctest bubble, Go 1.26 runs a timer of zero
+// atOnce returns d, but at least 1ns. In a testing/synctest bubble, Go runs a timer of zero
 // or less on the goroutine that sets it, and two such timers running concurrently crash the race
 // detector.
 func atOnce(d time.Duration) time.Duration { return max(d, 1) }

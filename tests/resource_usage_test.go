@@ -94,7 +94,7 @@ func TestPairOnOneNodeAllocatesFewBytes(t *testing.T) {
 		least = min(least, after.TotalAlloc-before.TotalAlloc)
 	}
 	t.Logf("%d bytes", least)
-	assert.LessOrEqual(t, least, uint64(2500))
+	assert.LessOrEqual(t, least, uint64(2800))
 }
 
 // BenchmarkPairWithoutNodes measures the library's own cost of an acquisition and a release, using

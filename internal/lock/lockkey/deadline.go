@@ -32,10 +32,6 @@ func (r *round) limit() time.Duration {
 func (r *round) after(d time.Duration, f func()) {
 	r.tracker.mu.Lock()
 	defer r.tracker.mu.Unlock()
-	r.afterLocked(d, f)
-}
-
-func (r *round) afterLocked(d time.Duration, f func()) {
 	if r.state.Pending() != 0 {
 		r.timers = append(r.timers, r.nodes().Clock.AfterFunc(d, f))
 	}
@@ -44,12 +40,14 @@ func (r *round) afterLocked(d time.Duration, f func()) {
 func (r *round) startTimers() {
 	t := r.tracker
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	if r.state.Pending() != 0 {
 		r.nodes().Alarms.Set(&r.deadline, r.start, r.start+r.limit(), r.onDeadline)
 	}
-	if r.state.Deferred != 0 {
-		r.afterLocked(r.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
+	hasDeferred := r.state.Deferred != 0
+	t.mu.Unlock()
+
+	if hasDeferred {
+		r.after(r.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
 	}
 }
 

@@ -156,7 +156,7 @@ func (r *round) send(req *request, a roundstate.Action) {
 // finish is called when every request has ended, and any cleanup has been registered.
 func (r *round) finish() {
 	r.nodes().Alarms.Stop(&r.deadline)
-	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see afterLocked
+	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see after
 		timer.Stop()
 	}
 	if r.command.Op.Deletes() {

@@ -49,9 +49,8 @@ func (o *Orphans) Remove(value token.Value) {
 	hash := o.hash(value)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if count := o.references[hash]; count > 1 {
-		o.references[hash] = count - 1
-	} else {
+	o.references[hash]--
+	if o.references[hash] <= 0 {
 		delete(o.references, hash)
 	}
 
