@@ -76,6 +76,7 @@ func scenarios() []scenario.Scenario {
 	}
 	all := slices.Concat(quorums, single)
 	const pairs, p50 = "pairs/s", "p50"
+	oneNodeTargets := map[string]float64{"16": 1.1, "128": 1.5}
 	return []scenario.Scenario{
 		scenario.Price(with(all, longTimeout)),
 		scenario.Wire(with(all, longTimeout)...),
@@ -85,8 +86,8 @@ func scenarios() []scenario.Scenario {
 			{Of: ours.Name, To: baseline.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 0.7}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 1.1}},
-			{Of: oneNode.Name, To: rueidisLock.Name, Quantity: pairs},
-			{Of: oneNode.Name, To: bsmPooled.Name, Quantity: pairs},
+			{Of: oneNode.Name, To: rueidisLock.Name, Quantity: pairs, Relation: report.AtLeast, Targets: oneNodeTargets},
+			{Of: oneNode.Name, To: bsmPooled.Name, Quantity: pairs, Relation: report.AtLeast, Targets: oneNodeTargets},
 		}),
 		scenario.RTT(with(tuned, baseline, ours)),
 		scenario.Busy(with(tuned, baseline, ours, oneNode)),
