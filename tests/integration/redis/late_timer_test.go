@@ -2,6 +2,7 @@ package redis_test
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -79,22 +80,20 @@ func (c *lateClock) pending() int {
 	return len(c.held)
 }
 
-// catchUp fires the held timers, newest first. For the given number of callbacks, the clock stays
-// late, so a timer that such a callback sets fires next. After that, new timers run normally.
-func (c *lateClock) catchUp(first int) {
-	for n := 1; ; n++ {
-		c.mu.Lock()
-		c.late = n <= first
-		last := len(c.held) - 1
-		if last < 0 {
-			c.mu.Unlock()
-			return
-		}
-		t := c.held[last]
-		c.held = c.held[:last]
-		c.mu.Unlock()
+// catchUp lets new timers run normally, and returns the held timers, oldest first.
+func (c *lateClock) catchUp() []*heldTimer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.late = false
+	return slices.Clone(c.held)
+}
+
+// fire runs the timer's function, unless it was stopped, and waits for the effects.
+func (t *heldTimer) fire() {
+	if t.Stop() {
 		t.f()
 	}
+	synctest.Wait()
 }
 
 // Both an attempt and its rollback time out while the process is paused. Whichever timer fires
@@ -104,7 +103,8 @@ func TestRollbackDeletesTheKeyWhicheverOverdueTimerFiresFirst(t *testing.T) {
 	for _, name := range []string{"in order", "in reverse"} {
 		fakeTime.subtest(t, name, func(t *testing.T, l layer) {
 			masters := l.start(t, 1)
-			c := &lateClock{Clock: clock.System()}
+			skewed := clock.NewSkewed(nil)
+			c := &lateClock{Clock: skewed}
 			client := connected(t, masters, &redlock.Options{NodeTimeout: 5 * time.Second, ConnectTimeout: 5 * time.Second, Clock: c})
 			var sets atomic.Int32
 			masters[0].Embedded.Watch(func(c embedded.Change) {
@@ -121,21 +121,27 @@ func TestRollbackDeletesTheKeyWhicheverOverdueTimerFiresFirst(t *testing.T) {
 				ended <- err
 			}()
 			synctest.Wait()
-			require.Equal(t, 1, c.pending(), "the attempt's timer is set")
+			require.Equal(t, 1, c.pending(), "the client's shared timer is set")
+			shared := c.held[0]
+			skewed.Step(time.Second)
 			cancel()
 			require.ErrorIs(t, <-ended, context.Canceled)
 			synctest.Wait()
-			require.Equal(t, 2, c.pending(), "the undo's timer is set too")
-			if name == "in reverse" {
-				// Fire the rollback's timer, and again if it resets itself. Then fire the attempt's
-				// timer.
-				c.catchUp(2)
-			} else {
-				c.mu.Lock()
-				c.held[0], c.held[1] = c.held[1], c.held[0]
-				c.mu.Unlock()
-				c.catchUp(0)
+
+			// At its deadline, each round sets its own timer, which ends the wait for a local delay.
+			for _, untilDeadline := range []time.Duration{4 * time.Second, time.Second} {
+				skewed.Step(untilDeadline)
+				shared.fire()
 			}
+			timers := c.catchUp()
+			require.Len(t, timers, 2, "the timers of the attempt and the rollback")
+			if name == "in reverse" {
+				slices.Reverse(timers)
+			}
+			for _, timer := range timers {
+				timer.fire()
+			}
+
 			masters[0].Resume()
 			eventually(t, bound, "the SET arrives", func() bool { return sets.Load() == 1 })
 			eventually(t, 2*time.Second, "and is undone", func() bool { return get(masters[0], "job") == "" })
