@@ -36,7 +36,8 @@ func (q *Queue) Set(a *Alarm, now, at time.Duration, f func()) {
 	a.entry.Due, a.entry.Value = at, f
 	q.pending.Push(&a.entry)
 
-	// A timer stops during a suspend, so it is only known to fire within its whole delay.
+	// A timer stops during a suspend, so it is only known to fire within its whole delay. That may be
+	// too late for a, even if a is not the first alarm.
 	if isFirst := q.pending.Peek() == &a.entry; isFirst || at-now < q.delay {
 		q.setTimerLocked(q.now()) // if now is out of date, the other alarms must not be late too
 	}
