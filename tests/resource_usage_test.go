@@ -46,20 +46,32 @@ func TestHeldLockCostsAtMostOneKiBAndNoGoroutine(t *testing.T) {
 	}
 }
 
+// leastAllocated returns the fewest bytes that one of several calls of f allocates. The minimum excludes
+// the allocations of other goroutines. Every call must succeed.
+func leastAllocated(t *testing.T, calls int, f func() error) uint64 {
+	t.Helper()
+	var before, after runtime.MemStats
+	least := uint64(math.MaxUint64)
+	for range calls {
+		runtime.ReadMemStats(&before)
+		err := f()
+		runtime.ReadMemStats(&after)
+		require.NoError(t, err)
+		least = min(least, after.TotalAlloc-before.TotalAlloc)
+	}
+	return least
+}
+
 func TestLookAllocatesNoMoreWhileTheClientHoldsManyLocks(t *testing.T) {
 	client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{NodeTimeout: time.Minute})
 	allocated := func() uint64 {
-		var before, after runtime.MemStats
-		least := uint64(math.MaxUint64) // the minimum excludes other goroutines' allocations
-		for range 20 {
-			runtime.ReadMemStats(&before)
+		return leastAllocated(t, 20, func() error {
 			result, err := client.Look(ctx, lockName)
-			runtime.ReadMemStats(&after)
-			require.NoError(t, err)
-			require.True(t, result.Holdings[0].Own)
-			least = min(least, after.TotalAlloc-before.TotalAlloc)
-		}
-		return least
+			if err == nil && !result.Holdings[0].Own {
+				return errors.New("the holding is not marked as Own")
+			}
+			return err
+		})
 	}
 	mustAcquire(t, client, time.Hour)
 	alone := allocated()
@@ -80,19 +92,16 @@ func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
 	require.LessOrEqual(t, each, 40.0)
 }
 
-// An acquisition's state stays on the stack only as long as the compiler can prove that nothing retains it.
+// This test fails if a change makes the state of an acquisition escape to the heap.
 func TestPairOnOneNodeAllocatesFewBytes(t *testing.T) {
 	client := yesClient(t, 1, &redlock.Options{Owner: "worker-1:4711"})
-	var before, after runtime.MemStats
-	least := uint64(math.MaxUint64) // the minimum excludes other goroutines' allocations
-	for range 100 {
-		runtime.ReadMemStats(&before)
-		lock, acquireErr := client.TryAcquire(t.Context(), "pair", time.Hour)
-		releaseErr := lock.Release(t.Context())
-		runtime.ReadMemStats(&after)
-		require.NoError(t, errors.Join(acquireErr, releaseErr))
-		least = min(least, after.TotalAlloc-before.TotalAlloc)
-	}
+	least := leastAllocated(t, 100, func() error {
+		lock, err := client.TryAcquire(t.Context(), "pair", time.Hour)
+		if err != nil {
+			return err
+		}
+		return lock.Release(t.Context())
+	})
 	t.Logf("%d bytes", least)
 	assert.LessOrEqual(t, least, uint64(2800))
 }

@@ -1,8 +1,6 @@
 package status_test
 
 import (
-	"os"
-	"runtime/debug"
 	"testing"
 
 	"github.com/quorumlock/redlock/internal/testkit/testenv"
@@ -10,8 +8,6 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.Clear()
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // the embedded nodes allocate a Lua interpreter for every script call
-	}
+	testenv.CollectLessOften()
 	m.Run()
 }
