@@ -24,8 +24,8 @@ func withGrace(ctx context.Context, timeout lease.Timeout, grace time.Duration) 
 }
 
 // A graceContext ends some time after its parent. Watching the parent is expensive, and most calls finish
-// before it ends. The watch therefore starts only when the context is first used, which must be no later
-// than the parent's end.
+// before it ends. The watch therefore starts at the first call of Done or Err. If the parent has ended
+// by then, the grace counts from that call.
 type graceContext struct {
 	context.Context // has the parent's values, and no deadline
 

@@ -1,5 +1,5 @@
-// Package alarm lets all deadlines of a client share one timer. Nearly every deadline is cancelled
-// long before it is due, and a timer for each would be a large part of the cost of a lock.
+// Package alarm lets the deadlines of a client's locks and rounds share one timer. Nearly every deadline
+// is cancelled long before it is due, so a timer for each would be wasted.
 package alarm
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/internal/lock/minheap"
 )
 
-// An Alarm is a place in a Queue. The zero Alarm is not set. It must not be copied while it is set.
+// An Alarm is an entry of a Queue. The zero Alarm is not set. It must not be copied while it is set.
 type Alarm struct{ entry minheap.Entry[func()] }
 
 // A Queue calls functions at given times. It is safe for concurrent use.
@@ -24,7 +24,7 @@ type Queue struct {
 	delay   time.Duration // what the timer was set to, if an alarm is pending
 }
 
-// NewQueue returns a queue whose times are results of now, which must advance with c.
+// NewQueue returns a queue that gets its timer from c and the time from now. Both must run at the same rate.
 func NewQueue(c clock.Clock, now func() time.Duration) *Queue { return &Queue{clock: c, now: now} }
 
 // Set calls f in its own goroutine at the time at, unless a is stopped or set again first. now is the
@@ -36,10 +36,10 @@ func (q *Queue) Set(a *Alarm, now, at time.Duration, f func()) {
 	a.entry.Due, a.entry.Value = at, f
 	q.pending.Push(&a.entry)
 
-	// A timer stops during a suspend, so it is only known to fire within its whole delay. That may be
-	// too late for a, even if a is not the first alarm.
+	// A timer stops during a suspend, so up to its whole delay may still remain. That can be too late
+	// even for an alarm that is not the first.
 	if isFirst := q.pending.Peek() == &a.entry; isFirst || at-now < q.delay {
-		q.setTimerLocked(q.now()) // if now is out of date, the other alarms must not be late too
+		q.setTimerLocked(q.now()) // the caller's reading may be stale, and would delay the other alarms
 	}
 }
 

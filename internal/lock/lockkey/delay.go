@@ -41,6 +41,8 @@ type StallFunc func(left time.Duration, replies nodeset.Partial)
 
 // Run waits until the lock may be returned. set must be a bare quorum whose validity counts from
 // start. Run returns the final result of the attempt, and the new start of its validity.
+//
+// onStall is not a field, because the variables that it captures would then escape to the heap.
 func (d *Delay) Run(ctx context.Context, set Result, start time.Duration, onStall StallFunc) (Result, time.Duration) {
 	nodes := d.Key.nodes()
 	validity := d.Spec.Terms.Window()

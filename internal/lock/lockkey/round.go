@@ -32,7 +32,7 @@ type round struct {
 
 	state    roundstate.Round // guarded by tracker.mu once the round has started
 	deadline alarm.Alarm
-	timers   []clock.Timer // the rare other timers; guarded by tracker.mu
+	timers   []clock.Timer // started by round.after; guarded by tracker.mu
 }
 
 // A request is a round's command to one node.
@@ -156,7 +156,7 @@ func (r *round) send(req *request, a roundstate.Action) {
 // finish is called when every request has ended, and any cleanup has been registered.
 func (r *round) finish() {
 	r.nodes().Alarms.Stop(&r.deadline)
-	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see after
+	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see round.after
 		timer.Stop()
 	}
 	if r.command.Op.Deletes() {

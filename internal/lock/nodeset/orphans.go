@@ -15,8 +15,8 @@ const maxLingering = 10_000
 // An attempt that finds one must not mistake it for another client's lock.
 //
 // Values are reference counted. A removed reference lingers, because a reply that contains the value
-// may still be on its way to an attempt. It lingers at least for the time linger, or until maxLingering
-// other references have been removed.
+// may still be on its way to an attempt. It is kept for at least the duration in the field linger,
+// unless maxLingering other references are removed first.
 //
 // Every release passes through here, so only 64-bit hashes are stored, which the garbage collector
 // does not have to follow.

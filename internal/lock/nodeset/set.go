@@ -68,7 +68,7 @@ type Set struct {
 	shared
 	Members []*Member
 	Quorum  int
-	Alarms  *alarm.Queue // its times are those of Now
+	Alarms  *alarm.Queue // reads the time with Set.Now
 
 	connector connector
 }

@@ -86,7 +86,7 @@ func explainGroup(entry string, err error) error {
 var optionName = regexp.MustCompile(`^[A-Za-z_]+=`)
 
 // checkEachOption returns an error that names the first option that makes a valid URL invalid, or nil.
-// It parses each option separately, with the prefix required.
+// It parses each option separately, after the options in required.
 func checkEachOption(entry, required string) error {
 	base, query, _ := strings.Cut(entry, "?")
 	if _, err := parseURL(base); err != nil {
