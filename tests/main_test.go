@@ -3,10 +3,10 @@ package tests
 import (
 	"testing"
 
-	"github.com/quorumlock/redlock/internal/testkit/testenv"
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 )
 
 func TestMain(m *testing.M) {
-	testenv.CollectLessOften()
+	sampling.CollectLessOften()
 	m.Run()
 }

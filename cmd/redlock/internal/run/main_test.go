@@ -3,11 +3,12 @@ package run
 import (
 	"testing"
 
+	"github.com/quorumlock/redlock/internal/testkit/sampling"
 	"github.com/quorumlock/redlock/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
 	testenv.Clear()
-	testenv.CollectLessOften()
+	sampling.CollectLessOften()
 	m.Run()
 }
